@@ -126,14 +126,10 @@ func (c *Client) EmitTx(ctx context.Context, tx Tx, event Event) (err error) {
 		return err
 	}
 	// The SQL function baton_outbox.emit has no argument for the trace, so this builds the same row itself.
-	//
-	// The debounce option merges no events. Relays of release 0.3 sent the entries with one debounce key one at a time, which kept a
-	// namespace's events in order. Later relays ignore the option of an event, and ask the server for the order with GetOrderKeys.
 	options := map[string]any{
 		"correlationId":  event.Name,
 		"idempotencyKey": nullIfEmpty(event.ID),
 		"traceParent":    nullIfEmpty(cmp.Or(event.TraceParent, c.telemetry.TraceParent(ctx))),
-		"debounce":       map[string]any{"key": "order", "delayMs": 1},
 	}
 	if len(event.Tags) > 0 {
 		options["tags"] = event.Tags

@@ -124,13 +124,11 @@ tests:
   - name: work at risk
     interval: 1m
     input_series:
-      - series: baton_work_at_risk{instance="one",kind="undelivered"}
-        values: 2x10
       - series: baton_risks{instance="one",kind="undelivered"}
         values: 2x10
       - series: baton_risks{instance="one",kind="jobs_dead"}
         values: 1x10
-      - series: baton_work_at_risk{instance="one",kind="channel_deleted"}
+      - series: baton_risks{instance="one",kind="channel_deleted"}
         values: 1x10
     alert_rule_test:
       - { eval_time: 1m, alertname: BatonWorkAtRisk, exp_alerts: [] }

@@ -103,12 +103,11 @@ groups:
           runbook: docs/monitoring.md#batonworkstalled
 
       - alert: BatonWorkAtRisk
-        # Without the kinds that sound deployments cause, and those that have another alert. Earlier servers lack baton_risks or its harms.
+        # Without the kinds that sound deployments cause, and those that have another alert.
         expr: |
           max by (kind) (baton_risks{
             kind!~"attempt_lost|channel_deleted|subscription_gap",
-            kind!~"jobs_dead|runs_failed|queue_behind|step_unresolved|code_version_missing|loop_stalled|item_set_aside|item_given_up|vacuum_held"}
-            or baton_work_at_risk{kind!~"attempt_lost|channel_deleted|subscription_gap"}) > 0
+            kind!~"jobs_dead|runs_failed|queue_behind|step_unresolved|code_version_missing|loop_stalled|item_set_aside|item_given_up|vacuum_held"}) > 0
             unless on (kind) baton_risks_by_harm{harm=~"effects|stalled"}
         for: 5m
         labels: { severity: warning }

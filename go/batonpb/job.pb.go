@@ -3795,8 +3795,6 @@ type RedriveRequest struct {
 	Filter *JobFilter             `protobuf:"bytes,2,opt,name=filter,proto3" json:"filter,omitempty"`
 	// For a filter: 1 to 10,000, default 1,000.
 	Limit *int32 `protobuf:"varint,3,opt,name=limit,proto3,oneof" json:"limit,omitempty"`
-	// Has no effect: the job of a run is always refused if a retry of the run would need decisions.
-	RequireDecisions *bool `protobuf:"varint,4,opt,name=require_decisions,json=requireDecisions,proto3,oneof" json:"require_decisions,omitempty"`
 	// For one job of a run, from a plan. The redrive is refused if the run has accepted another repair since.
 	RepairCount   *int32 `protobuf:"varint,5,opt,name=repair_count,json=repairCount,proto3,oneof" json:"repair_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3852,13 +3850,6 @@ func (x *RedriveRequest) GetLimit() int32 {
 		return *x.Limit
 	}
 	return 0
-}
-
-func (x *RedriveRequest) GetRequireDecisions() bool {
-	if x != nil && x.RequireDecisions != nil {
-		return *x.RequireDecisions
-	}
-	return false
 }
 
 func (x *RedriveRequest) GetRepairCount() int32 {
@@ -4682,16 +4673,14 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\x0eCancelResponse\x12'\n" +
 	"\x0fcancelled_count\x18\x01 \x01(\x03R\x0ecancelledCount\x12'\n" +
 	"\x0frequested_count\x18\x02 \x01(\x03R\x0erequestedCount\x12\x19\n" +
-	"\bhas_more\x18\x03 \x01(\bR\ahasMore\"\xfa\x01\n" +
+	"\bhas_more\x18\x03 \x01(\bR\ahasMore\"\xcb\x01\n" +
 	"\x0eRedriveRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12+\n" +
 	"\x06filter\x18\x02 \x01(\v2\x13.baton.v1.JobFilterR\x06filter\x12\x19\n" +
-	"\x05limit\x18\x03 \x01(\x05H\x00R\x05limit\x88\x01\x01\x120\n" +
-	"\x11require_decisions\x18\x04 \x01(\bH\x01R\x10requireDecisions\x88\x01\x01\x12&\n" +
-	"\frepair_count\x18\x05 \x01(\x05H\x02R\vrepairCount\x88\x01\x01B\b\n" +
-	"\x06_limitB\x14\n" +
-	"\x12_require_decisionsB\x0f\n" +
-	"\r_repair_count\"\xd0\x01\n" +
+	"\x05limit\x18\x03 \x01(\x05H\x00R\x05limit\x88\x01\x01\x12&\n" +
+	"\frepair_count\x18\x05 \x01(\x05H\x01R\vrepairCount\x88\x01\x01B\b\n" +
+	"\x06_limitB\x0f\n" +
+	"\r_repair_countJ\x04\b\x04\x10\x05R\x11require_decisions\"\xd0\x01\n" +
 	"\x0fRedriveResponse\x12%\n" +
 	"\x0eredriven_count\x18\x01 \x01(\x03R\rredrivenCount\x12\x19\n" +
 	"\bhas_more\x18\x02 \x01(\bR\ahasMore\x12)\n" +
@@ -4725,7 +4714,7 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x14\n" +
 	"\x05level\x18\x03 \x01(\tR\x05level\x12\x18\n" +
 	"\amessage\x18\x04 \x01(\tR\amessage\x12\x16\n" +
-	"\x06fields\x18\x05 \x01(\fR\x06fields2\xcb\n" +
+	"\x06fields\x18\x05 \x01(\fR\x06fields2\x84\n" +
 	"\n" +
 	"\n" +
 	"JobService\x125\n" +
@@ -4747,8 +4736,7 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\x06Cancel\x12\x17.baton.v1.CancelRequest\x1a\x18.baton.v1.CancelResponse\x12A\n" +
 	"\x06Change\x12\x1a.baton.v1.ChangeJobRequest\x1a\x1b.baton.v1.ChangeJobResponse\x12A\n" +
 	"\x06Delete\x12\x1a.baton.v1.DeleteJobRequest\x1a\x1b.baton.v1.DeleteJobResponse\x12>\n" +
-	"\aRedrive\x12\x18.baton.v1.RedriveRequest\x1a\x19.baton.v1.RedriveResponse\x12E\n" +
-	"\x0eRedriveChecked\x12\x18.baton.v1.RedriveRequest\x1a\x19.baton.v1.RedriveResponse\x12:\n" +
+	"\aRedrive\x12\x18.baton.v1.RedriveRequest\x1a\x19.baton.v1.RedriveResponse\x12:\n" +
 	"\x05Watch\x12\x16.baton.v1.WatchRequest\x1a\x17.baton.v1.WatchResponse0\x01\x12A\n" +
 	"\bListLogs\x12\x19.baton.v1.ListLogsRequest\x1a\x1a.baton.v1.ListLogsResponseB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
 
@@ -4905,31 +4893,29 @@ var file_baton_v1_job_proto_depIdxs = []int32{
 	29, // 75: baton.v1.JobService.Change:input_type -> baton.v1.ChangeJobRequest
 	31, // 76: baton.v1.JobService.Delete:input_type -> baton.v1.DeleteJobRequest
 	49, // 77: baton.v1.JobService.Redrive:input_type -> baton.v1.RedriveRequest
-	49, // 78: baton.v1.JobService.RedriveChecked:input_type -> baton.v1.RedriveRequest
-	51, // 79: baton.v1.JobService.Watch:input_type -> baton.v1.WatchRequest
-	53, // 80: baton.v1.JobService.ListLogs:input_type -> baton.v1.ListLogsRequest
-	4,  // 81: baton.v1.JobService.Submit:output_type -> baton.v1.SubmitResponse
-	6,  // 82: baton.v1.JobService.SubmitMany:output_type -> baton.v1.SubmitManyResponse
-	6,  // 83: baton.v1.JobService.SubmitGroup:output_type -> baton.v1.SubmitManyResponse
-	16, // 84: baton.v1.JobService.SubmitStream:output_type -> baton.v1.SubmitStreamResponse
-	6,  // 85: baton.v1.JobService.Recover:output_type -> baton.v1.SubmitManyResponse
-	9,  // 86: baton.v1.JobService.ReleaseReceipts:output_type -> baton.v1.ReleaseReceiptsResponse
-	12, // 87: baton.v1.JobService.GetOrderKeys:output_type -> baton.v1.GetOrderKeysResponse
-	18, // 88: baton.v1.JobService.Get:output_type -> baton.v1.Job
-	27, // 89: baton.v1.JobService.Find:output_type -> baton.v1.FindJobResponse
-	46, // 90: baton.v1.JobService.List:output_type -> baton.v1.ListJobsResponse
-	35, // 91: baton.v1.JobService.Count:output_type -> baton.v1.CountJobsResponse
-	39, // 92: baton.v1.JobService.ListErrors:output_type -> baton.v1.ListErrorsResponse
-	43, // 93: baton.v1.JobService.Search:output_type -> baton.v1.SearchResponse
-	48, // 94: baton.v1.JobService.Cancel:output_type -> baton.v1.CancelResponse
-	30, // 95: baton.v1.JobService.Change:output_type -> baton.v1.ChangeJobResponse
-	32, // 96: baton.v1.JobService.Delete:output_type -> baton.v1.DeleteJobResponse
-	50, // 97: baton.v1.JobService.Redrive:output_type -> baton.v1.RedriveResponse
-	50, // 98: baton.v1.JobService.RedriveChecked:output_type -> baton.v1.RedriveResponse
-	52, // 99: baton.v1.JobService.Watch:output_type -> baton.v1.WatchResponse
-	54, // 100: baton.v1.JobService.ListLogs:output_type -> baton.v1.ListLogsResponse
-	81, // [81:101] is the sub-list for method output_type
-	61, // [61:81] is the sub-list for method input_type
+	51, // 78: baton.v1.JobService.Watch:input_type -> baton.v1.WatchRequest
+	53, // 79: baton.v1.JobService.ListLogs:input_type -> baton.v1.ListLogsRequest
+	4,  // 80: baton.v1.JobService.Submit:output_type -> baton.v1.SubmitResponse
+	6,  // 81: baton.v1.JobService.SubmitMany:output_type -> baton.v1.SubmitManyResponse
+	6,  // 82: baton.v1.JobService.SubmitGroup:output_type -> baton.v1.SubmitManyResponse
+	16, // 83: baton.v1.JobService.SubmitStream:output_type -> baton.v1.SubmitStreamResponse
+	6,  // 84: baton.v1.JobService.Recover:output_type -> baton.v1.SubmitManyResponse
+	9,  // 85: baton.v1.JobService.ReleaseReceipts:output_type -> baton.v1.ReleaseReceiptsResponse
+	12, // 86: baton.v1.JobService.GetOrderKeys:output_type -> baton.v1.GetOrderKeysResponse
+	18, // 87: baton.v1.JobService.Get:output_type -> baton.v1.Job
+	27, // 88: baton.v1.JobService.Find:output_type -> baton.v1.FindJobResponse
+	46, // 89: baton.v1.JobService.List:output_type -> baton.v1.ListJobsResponse
+	35, // 90: baton.v1.JobService.Count:output_type -> baton.v1.CountJobsResponse
+	39, // 91: baton.v1.JobService.ListErrors:output_type -> baton.v1.ListErrorsResponse
+	43, // 92: baton.v1.JobService.Search:output_type -> baton.v1.SearchResponse
+	48, // 93: baton.v1.JobService.Cancel:output_type -> baton.v1.CancelResponse
+	30, // 94: baton.v1.JobService.Change:output_type -> baton.v1.ChangeJobResponse
+	32, // 95: baton.v1.JobService.Delete:output_type -> baton.v1.DeleteJobResponse
+	50, // 96: baton.v1.JobService.Redrive:output_type -> baton.v1.RedriveResponse
+	52, // 97: baton.v1.JobService.Watch:output_type -> baton.v1.WatchResponse
+	54, // 98: baton.v1.JobService.ListLogs:output_type -> baton.v1.ListLogsResponse
+	80, // [80:99] is the sub-list for method output_type
+	61, // [61:80] is the sub-list for method input_type
 	61, // [61:61] is the sub-list for extension type_name
 	61, // [61:61] is the sub-list for extension extendee
 	0,  // [0:61] is the sub-list for field type_name

@@ -38,7 +38,6 @@ const (
 	JobService_Change_FullMethodName          = "/baton.v1.JobService/Change"
 	JobService_Delete_FullMethodName          = "/baton.v1.JobService/Delete"
 	JobService_Redrive_FullMethodName         = "/baton.v1.JobService/Redrive"
-	JobService_RedriveChecked_FullMethodName  = "/baton.v1.JobService/RedriveChecked"
 	JobService_Watch_FullMethodName           = "/baton.v1.JobService/Watch"
 	JobService_ListLogs_FullMethodName        = "/baton.v1.JobService/ListLogs"
 )
@@ -90,8 +89,6 @@ type JobServiceClient interface {
 	Delete(ctx context.Context, in *DeleteJobRequest, opts ...grpc.CallOption) (*DeleteJobResponse, error)
 	// Puts one dead job or, by filter, up to `limit` dead jobs back to their queues.
 	Redrive(ctx context.Context, in *RedriveRequest, opts ...grpc.CallOption) (*RedriveResponse, error)
-	// The same as Redrive.
-	RedriveChecked(ctx context.Context, in *RedriveRequest, opts ...grpc.CallOption) (*RedriveResponse, error)
 	// One job: its present shape at once, again after each change, and the end of the stream after its final state.
 	// A filter: each change of state of a matching job from now on, or from `after_sequence` on.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
@@ -280,16 +277,6 @@ func (c *jobServiceClient) Redrive(ctx context.Context, in *RedriveRequest, opts
 	return out, nil
 }
 
-func (c *jobServiceClient) RedriveChecked(ctx context.Context, in *RedriveRequest, opts ...grpc.CallOption) (*RedriveResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(RedriveResponse)
-	err := c.cc.Invoke(ctx, JobService_RedriveChecked_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *jobServiceClient) Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &JobService_ServiceDesc.Streams[1], JobService_Watch_FullMethodName, cOpts...)
@@ -366,8 +353,6 @@ type JobServiceServer interface {
 	Delete(context.Context, *DeleteJobRequest) (*DeleteJobResponse, error)
 	// Puts one dead job or, by filter, up to `limit` dead jobs back to their queues.
 	Redrive(context.Context, *RedriveRequest) (*RedriveResponse, error)
-	// The same as Redrive.
-	RedriveChecked(context.Context, *RedriveRequest) (*RedriveResponse, error)
 	// One job: its present shape at once, again after each change, and the end of the stream after its final state.
 	// A filter: each change of state of a matching job from now on, or from `after_sequence` on.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
@@ -433,9 +418,6 @@ func (UnimplementedJobServiceServer) Delete(context.Context, *DeleteJobRequest) 
 }
 func (UnimplementedJobServiceServer) Redrive(context.Context, *RedriveRequest) (*RedriveResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Redrive not implemented")
-}
-func (UnimplementedJobServiceServer) RedriveChecked(context.Context, *RedriveRequest) (*RedriveResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method RedriveChecked not implemented")
 }
 func (UnimplementedJobServiceServer) Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error {
 	return status.Error(codes.Unimplemented, "method Watch not implemented")
@@ -759,24 +741,6 @@ func _JobService_Redrive_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
-func _JobService_RedriveChecked_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(RedriveRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(JobServiceServer).RedriveChecked(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: JobService_RedriveChecked_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(JobServiceServer).RedriveChecked(ctx, req.(*RedriveRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _JobService_Watch_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(WatchRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -876,10 +840,6 @@ var JobService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Redrive",
 			Handler:    _JobService_Redrive_Handler,
-		},
-		{
-			MethodName: "RedriveChecked",
-			Handler:    _JobService_RedriveChecked_Handler,
 		},
 		{
 			MethodName: "ListLogs",

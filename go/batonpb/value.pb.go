@@ -65,8 +65,6 @@ type ValueLimits struct {
 	PayloadBytesMax int32 `protobuf:"varint,1,opt,name=payload_bytes_max,json=payloadBytesMax,proto3" json:"payload_bytes_max,omitempty"`
 	// Largest payload with its stored values. 0: none are stored.
 	ValueBytesMax int32 `protobuf:"varint,2,opt,name=value_bytes_max,json=valueBytesMax,proto3" json:"value_bytes_max,omitempty"`
-	// Always true.
-	IsSupported   bool `protobuf:"varint,3,opt,name=is_supported,json=isSupported,proto3" json:"is_supported,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -113,13 +111,6 @@ func (x *ValueLimits) GetValueBytesMax() int32 {
 		return x.ValueBytesMax
 	}
 	return 0
-}
-
-func (x *ValueLimits) GetIsSupported() bool {
-	if x != nil {
-		return x.IsSupported
-	}
-	return false
 }
 
 type PutValuePartRequest struct {
@@ -446,11 +437,10 @@ var File_baton_v1_value_proto protoreflect.FileDescriptor
 const file_baton_v1_value_proto_rawDesc = "" +
 	"\n" +
 	"\x14baton/v1/value.proto\x12\bbaton.v1\"\x17\n" +
-	"\x15GetValueLimitsRequest\"\x84\x01\n" +
+	"\x15GetValueLimitsRequest\"u\n" +
 	"\vValueLimits\x12*\n" +
 	"\x11payload_bytes_max\x18\x01 \x01(\x05R\x0fpayloadBytesMax\x12&\n" +
-	"\x0fvalue_bytes_max\x18\x02 \x01(\x05R\rvalueBytesMax\x12!\n" +
-	"\fis_supported\x18\x03 \x01(\bR\visSupported\"v\n" +
+	"\x0fvalue_bytes_max\x18\x02 \x01(\x05R\rvalueBytesMaxJ\x04\b\x03\x10\x04R\fis_supported\"v\n" +
 	"\x13PutValuePartRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x05R\x05index\x12\x12\n" +

@@ -568,9 +568,7 @@ type Hello struct {
 	AutomaticPrefetch *AutomaticPrefetch `protobuf:"bytes,14,opt,name=automatic_prefetch,json=automaticPrefetch,proto3,oneof" json:"automatic_prefetch,omitempty"`
 	// The code version of each function, by the name of its workflow. 1 to 128 printable characters.
 	CodeVersions map[string]string `protobuf:"bytes,15,rep,name=code_versions,json=codeVersions,proto3" json:"code_versions,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Ignored. A worker must follow the `rules` of a function's history.
-	KnowsRules *bool        `protobuf:"varint,16,opt,name=knows_rules,json=knowsRules,proto3,oneof" json:"knows_rules,omitempty"`
-	Sources    *TaskSources `protobuf:"bytes,17,opt,name=sources,proto3,oneof" json:"sources,omitempty"`
+	Sources      *TaskSources      `protobuf:"bytes,17,opt,name=sources,proto3,oneof" json:"sources,omitempty"`
 	// Tasks that the server knows keep their definitions, as when a worker only resumes.
 	KeepsDefinitions *bool `protobuf:"varint,18,opt,name=keeps_definitions,json=keepsDefinitions,proto3,oneof" json:"keeps_definitions,omitempty"`
 	// The same in each Hello. With it, keeps_definitions has no effect.
@@ -718,13 +716,6 @@ func (x *Hello) GetCodeVersions() map[string]string {
 	return nil
 }
 
-func (x *Hello) GetKnowsRules() bool {
-	if x != nil && x.KnowsRules != nil {
-		return *x.KnowsRules
-	}
-	return false
-}
-
 func (x *Hello) GetSources() *TaskSources {
 	if x != nil {
 		return x.Sources
@@ -824,9 +815,7 @@ type Manifest struct {
 	// How long it stays in force beside older code after its last worker has stopped taking jobs, up to a day.
 	// Absent: 30 s.
 	RestartGraceMs *int32 `protobuf:"varint,9,opt,name=restart_grace_ms,json=restartGraceMs,proto3,oneof" json:"restart_grace_ms,omitempty"`
-	// Ignored.
-	ProtectsOlderWork *bool `protobuf:"varint,10,opt,name=protects_older_work,json=protectsOlderWork,proto3,oneof" json:"protects_older_work,omitempty"`
-	// The worker does not start if any declaration is refused. The server then applies none of them.
+	// Set it to true. A server of 0.6 needs that to discard a manifest with a refused declaration, which later servers always do.
 	StopsIfRefused *bool `protobuf:"varint,11,opt,name=stops_if_refused,json=stopsIfRefused,proto3,oneof" json:"stops_if_refused,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -925,13 +914,6 @@ func (x *Manifest) GetRestartGraceMs() int32 {
 	return 0
 }
 
-func (x *Manifest) GetProtectsOlderWork() bool {
-	if x != nil && x.ProtectsOlderWork != nil {
-		return *x.ProtectsOlderWork
-	}
-	return false
-}
-
 func (x *Manifest) GetStopsIfRefused() bool {
 	if x != nil && x.StopsIfRefused != nil {
 		return *x.StopsIfRefused
@@ -1003,7 +985,7 @@ func (x *ManifestWorkflow) GetRemovedSteps() []string {
 
 type Registration struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// If there is one, the worker must not start: see Manifest.stops_if_refused. After `unavailable` it connects again.
+	// If there is one, the server has applied no declaration, and the worker must not start. After `unavailable` it connects again.
 	Refusals []*DeclarationRefusal `protobuf:"bytes,1,rep,name=refusals,proto3" json:"refusals,omitempty"`
 	// For the worker's log.
 	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
@@ -3803,7 +3785,7 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\aattempt\x18\x02 \x01(\x05R\aattempt\x12\"\n" +
 	"\n" +
 	"running_ms\x18\x03 \x01(\x03H\x00R\trunningMs\x88\x01\x01B\r\n" +
-	"\v_running_ms\"\xbb\b\n" +
+	"\v_running_ms\"\x98\b\n" +
 	"\x05Hello\x12\x1b\n" +
 	"\tworker_id\x18\x01 \x01(\tR\bworkerId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12.\n" +
@@ -3822,31 +3804,28 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"connection\x18\r \x01(\x05R\n" +
 	"connection\x12O\n" +
 	"\x12automatic_prefetch\x18\x0e \x01(\v2\x1b.baton.v1.AutomaticPrefetchH\x00R\x11automaticPrefetch\x88\x01\x01\x12F\n" +
-	"\rcode_versions\x18\x0f \x03(\v2!.baton.v1.Hello.CodeVersionsEntryR\fcodeVersions\x12$\n" +
-	"\vknows_rules\x18\x10 \x01(\bH\x01R\n" +
-	"knowsRules\x88\x01\x01\x124\n" +
-	"\asources\x18\x11 \x01(\v2\x15.baton.v1.TaskSourcesH\x02R\asources\x88\x01\x01\x120\n" +
-	"\x11keeps_definitions\x18\x12 \x01(\bH\x03R\x10keepsDefinitions\x88\x01\x01\x123\n" +
-	"\bmanifest\x18\x13 \x01(\v2\x12.baton.v1.ManifestH\x04R\bmanifest\x88\x01\x01\x12&\n" +
-	"\fhas_deadline\x18\x14 \x01(\bH\x05R\vhasDeadline\x88\x01\x01\x12<\n" +
-	"\fheld_secrets\x18\x15 \x01(\v2\x14.baton.v1.JobSecretsH\x06R\vheldSecrets\x88\x01\x01\x1a9\n" +
+	"\rcode_versions\x18\x0f \x03(\v2!.baton.v1.Hello.CodeVersionsEntryR\fcodeVersions\x124\n" +
+	"\asources\x18\x11 \x01(\v2\x15.baton.v1.TaskSourcesH\x01R\asources\x88\x01\x01\x120\n" +
+	"\x11keeps_definitions\x18\x12 \x01(\bH\x02R\x10keepsDefinitions\x88\x01\x01\x123\n" +
+	"\bmanifest\x18\x13 \x01(\v2\x12.baton.v1.ManifestH\x03R\bmanifest\x88\x01\x01\x12&\n" +
+	"\fhas_deadline\x18\x14 \x01(\bH\x04R\vhasDeadline\x88\x01\x01\x12<\n" +
+	"\fheld_secrets\x18\x15 \x01(\v2\x14.baton.v1.JobSecretsH\x05R\vheldSecrets\x88\x01\x01\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a?\n" +
 	"\x11CodeVersionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x15\n" +
-	"\x13_automatic_prefetchB\x0e\n" +
-	"\f_knows_rulesB\n" +
+	"\x13_automatic_prefetchB\n" +
 	"\n" +
 	"\b_sourcesB\x14\n" +
 	"\x12_keeps_definitionsB\v\n" +
 	"\t_manifestB\x0f\n" +
 	"\r_has_deadlineB\x0f\n" +
-	"\r_held_secrets\"C\n" +
+	"\r_held_secretsJ\x04\b\x10\x10\x11R\vknows_rules\"C\n" +
 	"\bDeadline\x12&\n" +
 	"\fremaining_ms\x18\x01 \x01(\x03H\x00R\vremainingMs\x88\x01\x01B\x0f\n" +
-	"\r_remaining_ms\"\xc3\x04\n" +
+	"\r_remaining_ms\"\x91\x04\n" +
 	"\bManifest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12!\n" +
@@ -3856,14 +3835,12 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\tschedules\x18\x06 \x03(\v2\x16.baton.v1.ScheduleSpecR\tschedules\x12\x16\n" +
 	"\x06prunes\x18\a \x03(\tR\x06prunes\x12,\n" +
 	"\x0fdatabase_schema\x18\b \x01(\tH\x00R\x0edatabaseSchema\x88\x01\x01\x12-\n" +
-	"\x10restart_grace_ms\x18\t \x01(\x05H\x01R\x0erestartGraceMs\x88\x01\x01\x123\n" +
-	"\x13protects_older_work\x18\n" +
-	" \x01(\bH\x02R\x11protectsOlderWork\x88\x01\x01\x12-\n" +
-	"\x10stops_if_refused\x18\v \x01(\bH\x03R\x0estopsIfRefused\x88\x01\x01B\x12\n" +
+	"\x10restart_grace_ms\x18\t \x01(\x05H\x01R\x0erestartGraceMs\x88\x01\x01\x12-\n" +
+	"\x10stops_if_refused\x18\v \x01(\bH\x02R\x0estopsIfRefused\x88\x01\x01B\x12\n" +
 	"\x10_database_schemaB\x13\n" +
-	"\x11_restart_grace_msB\x16\n" +
-	"\x14_protects_older_workB\x13\n" +
-	"\x11_stops_if_refused\"k\n" +
+	"\x11_restart_grace_msB\x13\n" +
+	"\x11_stops_if_refusedJ\x04\b\n" +
+	"\x10\vR\x13protects_older_work\"k\n" +
 	"\x10ManifestWorkflow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +

@@ -3246,12 +3246,10 @@ func (x *RetryRunRequest) GetQuestionsId() string {
 }
 
 type RetryDecisions struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Items []*RetryDecision       `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
-	// Has no effect: every repair is refused until each of its questions has a decision.
-	RequireDecisions *bool `protobuf:"varint,2,opt,name=require_decisions,json=requireDecisions,proto3,oneof" json:"require_decisions,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Items         []*RetryDecision       `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RetryDecisions) Reset() {
@@ -3289,13 +3287,6 @@ func (x *RetryDecisions) GetItems() []*RetryDecision {
 		return x.Items
 	}
 	return nil
-}
-
-func (x *RetryDecisions) GetRequireDecisions() bool {
-	if x != nil && x.RequireDecisions != nil {
-		return *x.RequireDecisions
-	}
-	return false
 }
 
 type RetryDecision struct {
@@ -4627,13 +4618,11 @@ func (x *PlanRepairRequest) GetQuestionsId() string {
 }
 
 type PlanRedriveRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	JobId string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// As in RedriveRequest.
-	RequireDecisions *bool  `protobuf:"varint,2,opt,name=require_decisions,json=requireDecisions,proto3,oneof" json:"require_decisions,omitempty"`
-	RepairCount      *int32 `protobuf:"varint,3,opt,name=repair_count,json=repairCount,proto3,oneof" json:"repair_count,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	JobId         string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	RepairCount   *int32                 `protobuf:"varint,3,opt,name=repair_count,json=repairCount,proto3,oneof" json:"repair_count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PlanRedriveRequest) Reset() {
@@ -4671,13 +4660,6 @@ func (x *PlanRedriveRequest) GetJobId() string {
 		return x.JobId
 	}
 	return ""
-}
-
-func (x *PlanRedriveRequest) GetRequireDecisions() bool {
-	if x != nil && x.RequireDecisions != nil {
-		return *x.RequireDecisions
-	}
-	return false
 }
 
 func (x *PlanRedriveRequest) GetRepairCount() int32 {
@@ -7642,11 +7624,9 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\n" +
 	"_decisionsB\x0f\n" +
 	"\r_repair_countB\x0f\n" +
-	"\r_questions_id\"\x87\x01\n" +
+	"\r_questions_id\"X\n" +
 	"\x0eRetryDecisions\x12-\n" +
-	"\x05items\x18\x01 \x03(\v2\x17.baton.v1.RetryDecisionR\x05items\x120\n" +
-	"\x11require_decisions\x18\x02 \x01(\bH\x00R\x10requireDecisions\x88\x01\x01B\x14\n" +
-	"\x12_require_decisions\"S\n" +
+	"\x05items\x18\x01 \x03(\v2\x17.baton.v1.RetryDecisionR\x05itemsJ\x04\b\x02\x10\x03R\x11require_decisions\"S\n" +
 	"\rRetryDecision\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x16\n" +
 	"\x06answer\x18\x02 \x01(\tR\x06answer\x12\x16\n" +
@@ -7770,13 +7750,11 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\n" +
 	"_decisionsB\x0f\n" +
 	"\r_repair_countB\x0f\n" +
-	"\r_questions_id\"\xac\x01\n" +
+	"\r_questions_id\"}\n" +
 	"\x12PlanRedriveRequest\x12\x15\n" +
-	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x120\n" +
-	"\x11require_decisions\x18\x02 \x01(\bH\x00R\x10requireDecisions\x88\x01\x01\x12&\n" +
-	"\frepair_count\x18\x03 \x01(\x05H\x01R\vrepairCount\x88\x01\x01B\x14\n" +
-	"\x12_require_decisionsB\x0f\n" +
-	"\r_repair_count\"\x13\n" +
+	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12&\n" +
+	"\frepair_count\x18\x03 \x01(\x05H\x00R\vrepairCount\x88\x01\x01B\x0f\n" +
+	"\r_repair_countJ\x04\b\x02\x10\x03R\x11require_decisions\"\x13\n" +
 	"\x11RerunStepResponse\"\xf9\x01\n" +
 	"\x0fSkipStepRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x12\n" +
@@ -8043,7 +8021,7 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x03Put\x12\x1c.baton.v1.PutWorkflowRequest\x1a\x1d.baton.v1.PutWorkflowResponse\x127\n" +
 	"\x03Get\x12\x1c.baton.v1.GetWorkflowRequest\x1a\x12.baton.v1.Workflow\x12G\n" +
 	"\x04List\x12\x1e.baton.v1.ListWorkflowsRequest\x1a\x1f.baton.v1.ListWorkflowsResponse\x12K\n" +
-	"\x06Delete\x12\x1f.baton.v1.DeleteWorkflowRequest\x1a .baton.v1.DeleteWorkflowResponse2\xa0\x17\n" +
+	"\x06Delete\x12\x1f.baton.v1.DeleteWorkflowRequest\x1a .baton.v1.DeleteWorkflowResponse2\xfc\x13\n" +
 	"\n" +
 	"RunService\x12>\n" +
 	"\x05Start\x12\x19.baton.v1.StartRunRequest\x1a\x1a.baton.v1.StartRunResponse\x12D\n" +
@@ -8066,17 +8044,13 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x04Send\x12\x1c.baton.v1.SendMessageRequest\x1a\x1d.baton.v1.SendMessageResponse\x12:\n" +
 	"\x03Ask\x12\x1c.baton.v1.SendMessageRequest\x1a\x15.baton.v1.AskResponse\x12?\n" +
 	"\bGetState\x12\x19.baton.v1.GetStateRequest\x1a\x18.baton.v1.PublishedState\x12>\n" +
-	"\x05Retry\x12\x19.baton.v1.RetryRunRequest\x1a\x1a.baton.v1.RetryRunResponse\x12E\n" +
-	"\fRetryDecided\x12\x19.baton.v1.RetryRunRequest\x1a\x1a.baton.v1.RetryRunResponse\x12E\n" +
-	"\fRetryChecked\x12\x19.baton.v1.RetryRunRequest\x1a\x1a.baton.v1.RetryRunResponse\x12<\n" +
+	"\x05Retry\x12\x19.baton.v1.RetryRunRequest\x1a\x1a.baton.v1.RetryRunResponse\x12<\n" +
 	"\tPlanRetry\x12\x1a.baton.v1.PlanRetryRequest\x1a\x13.baton.v1.RetryPlan\x12=\n" +
 	"\x04Undo\x12\x19.baton.v1.UndoStepRequest\x1a\x1a.baton.v1.UndoStepResponse\x12F\n" +
 	"\aDismiss\x12\x1c.baton.v1.DismissStepRequest\x1a\x1d.baton.v1.DismissStepResponse\x12D\n" +
 	"\aRestart\x12\x1b.baton.v1.RestartRunRequest\x1a\x1c.baton.v1.RestartRunResponse\x12@\n" +
 	"\x05Rerun\x12\x1a.baton.v1.RerunStepRequest\x1a\x1b.baton.v1.RerunStepResponse\x12=\n" +
-	"\x04Skip\x12\x19.baton.v1.SkipStepRequest\x1a\x1a.baton.v1.SkipStepResponse\x12G\n" +
-	"\fRerunDecided\x12\x1a.baton.v1.RerunStepRequest\x1a\x1b.baton.v1.RerunStepResponse\x12D\n" +
-	"\vSkipDecided\x12\x19.baton.v1.SkipStepRequest\x1a\x1a.baton.v1.SkipStepResponse\x12>\n" +
+	"\x04Skip\x12\x19.baton.v1.SkipStepRequest\x1a\x1a.baton.v1.SkipStepResponse\x12>\n" +
 	"\n" +
 	"PlanRepair\x12\x1b.baton.v1.PlanRepairRequest\x1a\x13.baton.v1.RetryPlan\x12@\n" +
 	"\vPlanRedrive\x12\x1c.baton.v1.PlanRedriveRequest\x1a\x13.baton.v1.RetryPlan\x12V\n" +
@@ -8088,9 +8062,7 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"GetHistory\x12\x1e.baton.v1.GetRunHistoryRequest\x1a\x14.baton.v1.RunHistory\x12R\n" +
 	"\vListRecords\x12 .baton.v1.ListStepRecordsRequest\x1a!.baton.v1.ListStepRecordsResponse\x12?\n" +
 	"\n" +
-	"ChangeMany\x12\x1b.baton.v1.ChangeRunsRequest\x1a\x14.baton.v1.RunChanges\x12A\n" +
-	"\fChangePinned\x12\x1b.baton.v1.ChangeRunsRequest\x1a\x14.baton.v1.RunChanges\x12B\n" +
-	"\rChangeDecided\x12\x1b.baton.v1.ChangeRunsRequest\x1a\x14.baton.v1.RunChanges\x12;\n" +
+	"ChangeMany\x12\x1b.baton.v1.ChangeRunsRequest\x1a\x14.baton.v1.RunChanges\x12;\n" +
 	"\bMoveMany\x12\x19.baton.v1.MoveRunsRequest\x1a\x14.baton.v1.RunChanges\x12K\n" +
 	"\x0eListUnresolved\x12\x1f.baton.v1.ListUnresolvedRequest\x1a\x18.baton.v1.UnresolvedPage\x12B\n" +
 	"\vDismissMany\x12\x1d.baton.v1.DismissStepsRequest\x1a\x14.baton.v1.DismissalsB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
@@ -8330,80 +8302,68 @@ var file_baton_v1_workflow_proto_depIdxs = []int32{
 	98,  // 105: baton.v1.RunService.Ask:input_type -> baton.v1.SendMessageRequest
 	101, // 106: baton.v1.RunService.GetState:input_type -> baton.v1.GetStateRequest
 	43,  // 107: baton.v1.RunService.Retry:input_type -> baton.v1.RetryRunRequest
-	43,  // 108: baton.v1.RunService.RetryDecided:input_type -> baton.v1.RetryRunRequest
-	43,  // 109: baton.v1.RunService.RetryChecked:input_type -> baton.v1.RetryRunRequest
-	47,  // 110: baton.v1.RunService.PlanRetry:input_type -> baton.v1.PlanRetryRequest
-	51,  // 111: baton.v1.RunService.Undo:input_type -> baton.v1.UndoStepRequest
-	53,  // 112: baton.v1.RunService.Dismiss:input_type -> baton.v1.DismissStepRequest
-	61,  // 113: baton.v1.RunService.Restart:input_type -> baton.v1.RestartRunRequest
-	63,  // 114: baton.v1.RunService.Rerun:input_type -> baton.v1.RerunStepRequest
-	67,  // 115: baton.v1.RunService.Skip:input_type -> baton.v1.SkipStepRequest
-	63,  // 116: baton.v1.RunService.RerunDecided:input_type -> baton.v1.RerunStepRequest
-	67,  // 117: baton.v1.RunService.SkipDecided:input_type -> baton.v1.SkipStepRequest
-	64,  // 118: baton.v1.RunService.PlanRepair:input_type -> baton.v1.PlanRepairRequest
-	65,  // 119: baton.v1.RunService.PlanRedrive:input_type -> baton.v1.PlanRedriveRequest
-	69,  // 120: baton.v1.RunService.GetApprovalLink:input_type -> baton.v1.GetApprovalLinkRequest
-	71,  // 121: baton.v1.RunService.CreateToken:input_type -> baton.v1.CreateRunTokenRequest
-	89,  // 122: baton.v1.RunService.Count:input_type -> baton.v1.CountRunsRequest
-	76,  // 123: baton.v1.RunService.ListApprovals:input_type -> baton.v1.ListApprovalsRequest
-	83,  // 124: baton.v1.RunService.GetHistory:input_type -> baton.v1.GetRunHistoryRequest
-	79,  // 125: baton.v1.RunService.ListRecords:input_type -> baton.v1.ListStepRecordsRequest
-	86,  // 126: baton.v1.RunService.ChangeMany:input_type -> baton.v1.ChangeRunsRequest
-	86,  // 127: baton.v1.RunService.ChangePinned:input_type -> baton.v1.ChangeRunsRequest
-	86,  // 128: baton.v1.RunService.ChangeDecided:input_type -> baton.v1.ChangeRunsRequest
-	87,  // 129: baton.v1.RunService.MoveMany:input_type -> baton.v1.MoveRunsRequest
-	55,  // 130: baton.v1.RunService.ListUnresolved:input_type -> baton.v1.ListUnresolvedRequest
-	58,  // 131: baton.v1.RunService.DismissMany:input_type -> baton.v1.DismissStepsRequest
-	3,   // 132: baton.v1.WorkflowService.Put:output_type -> baton.v1.PutWorkflowResponse
-	0,   // 133: baton.v1.WorkflowService.Get:output_type -> baton.v1.Workflow
-	6,   // 134: baton.v1.WorkflowService.List:output_type -> baton.v1.ListWorkflowsResponse
-	75,  // 135: baton.v1.WorkflowService.Delete:output_type -> baton.v1.DeleteWorkflowResponse
-	9,   // 136: baton.v1.RunService.Start:output_type -> baton.v1.StartRunResponse
-	15,  // 137: baton.v1.RunService.StartMany:output_type -> baton.v1.StartRunsResponse
-	15,  // 138: baton.v1.RunService.StartUnique:output_type -> baton.v1.StartRunsResponse
-	12,  // 139: baton.v1.RunService.StartEach:output_type -> baton.v1.StartEachResponse
-	15,  // 140: baton.v1.RunService.StartGroup:output_type -> baton.v1.StartRunsResponse
-	15,  // 141: baton.v1.RunService.Recover:output_type -> baton.v1.StartRunsResponse
-	25,  // 142: baton.v1.RunService.Get:output_type -> baton.v1.Run
-	18,  // 143: baton.v1.RunService.GetStep:output_type -> baton.v1.StepDetails
-	25,  // 144: baton.v1.RunService.Watch:output_type -> baton.v1.Run
-	21,  // 145: baton.v1.RunService.ListLogs:output_type -> baton.v1.ListRunLogsResponse
-	24,  // 146: baton.v1.RunService.List:output_type -> baton.v1.ListRunsResponse
-	34,  // 147: baton.v1.RunService.Pause:output_type -> baton.v1.PauseRunResponse
-	38,  // 148: baton.v1.RunService.Resume:output_type -> baton.v1.ResumeRunResponse
-	36,  // 149: baton.v1.RunService.Delete:output_type -> baton.v1.DeleteRunResponse
-	40,  // 150: baton.v1.RunService.Cancel:output_type -> baton.v1.CancelRunResponse
-	42,  // 151: baton.v1.RunService.Signal:output_type -> baton.v1.SignalRunResponse
-	99,  // 152: baton.v1.RunService.Send:output_type -> baton.v1.SendMessageResponse
-	100, // 153: baton.v1.RunService.Ask:output_type -> baton.v1.AskResponse
-	102, // 154: baton.v1.RunService.GetState:output_type -> baton.v1.PublishedState
-	46,  // 155: baton.v1.RunService.Retry:output_type -> baton.v1.RetryRunResponse
-	46,  // 156: baton.v1.RunService.RetryDecided:output_type -> baton.v1.RetryRunResponse
-	46,  // 157: baton.v1.RunService.RetryChecked:output_type -> baton.v1.RetryRunResponse
-	48,  // 158: baton.v1.RunService.PlanRetry:output_type -> baton.v1.RetryPlan
-	52,  // 159: baton.v1.RunService.Undo:output_type -> baton.v1.UndoStepResponse
-	54,  // 160: baton.v1.RunService.Dismiss:output_type -> baton.v1.DismissStepResponse
-	62,  // 161: baton.v1.RunService.Restart:output_type -> baton.v1.RestartRunResponse
-	66,  // 162: baton.v1.RunService.Rerun:output_type -> baton.v1.RerunStepResponse
-	68,  // 163: baton.v1.RunService.Skip:output_type -> baton.v1.SkipStepResponse
-	66,  // 164: baton.v1.RunService.RerunDecided:output_type -> baton.v1.RerunStepResponse
-	68,  // 165: baton.v1.RunService.SkipDecided:output_type -> baton.v1.SkipStepResponse
-	48,  // 166: baton.v1.RunService.PlanRepair:output_type -> baton.v1.RetryPlan
-	48,  // 167: baton.v1.RunService.PlanRedrive:output_type -> baton.v1.RetryPlan
-	70,  // 168: baton.v1.RunService.GetApprovalLink:output_type -> baton.v1.GetApprovalLinkResponse
-	73,  // 169: baton.v1.RunService.CreateToken:output_type -> baton.v1.RunToken
-	90,  // 170: baton.v1.RunService.Count:output_type -> baton.v1.RunCounts
-	77,  // 171: baton.v1.RunService.ListApprovals:output_type -> baton.v1.ListApprovalsResponse
-	84,  // 172: baton.v1.RunService.GetHistory:output_type -> baton.v1.RunHistory
-	82,  // 173: baton.v1.RunService.ListRecords:output_type -> baton.v1.ListStepRecordsResponse
-	94,  // 174: baton.v1.RunService.ChangeMany:output_type -> baton.v1.RunChanges
-	94,  // 175: baton.v1.RunService.ChangePinned:output_type -> baton.v1.RunChanges
-	94,  // 176: baton.v1.RunService.ChangeDecided:output_type -> baton.v1.RunChanges
-	94,  // 177: baton.v1.RunService.MoveMany:output_type -> baton.v1.RunChanges
-	56,  // 178: baton.v1.RunService.ListUnresolved:output_type -> baton.v1.UnresolvedPage
-	59,  // 179: baton.v1.RunService.DismissMany:output_type -> baton.v1.Dismissals
-	132, // [132:180] is the sub-list for method output_type
-	84,  // [84:132] is the sub-list for method input_type
+	47,  // 108: baton.v1.RunService.PlanRetry:input_type -> baton.v1.PlanRetryRequest
+	51,  // 109: baton.v1.RunService.Undo:input_type -> baton.v1.UndoStepRequest
+	53,  // 110: baton.v1.RunService.Dismiss:input_type -> baton.v1.DismissStepRequest
+	61,  // 111: baton.v1.RunService.Restart:input_type -> baton.v1.RestartRunRequest
+	63,  // 112: baton.v1.RunService.Rerun:input_type -> baton.v1.RerunStepRequest
+	67,  // 113: baton.v1.RunService.Skip:input_type -> baton.v1.SkipStepRequest
+	64,  // 114: baton.v1.RunService.PlanRepair:input_type -> baton.v1.PlanRepairRequest
+	65,  // 115: baton.v1.RunService.PlanRedrive:input_type -> baton.v1.PlanRedriveRequest
+	69,  // 116: baton.v1.RunService.GetApprovalLink:input_type -> baton.v1.GetApprovalLinkRequest
+	71,  // 117: baton.v1.RunService.CreateToken:input_type -> baton.v1.CreateRunTokenRequest
+	89,  // 118: baton.v1.RunService.Count:input_type -> baton.v1.CountRunsRequest
+	76,  // 119: baton.v1.RunService.ListApprovals:input_type -> baton.v1.ListApprovalsRequest
+	83,  // 120: baton.v1.RunService.GetHistory:input_type -> baton.v1.GetRunHistoryRequest
+	79,  // 121: baton.v1.RunService.ListRecords:input_type -> baton.v1.ListStepRecordsRequest
+	86,  // 122: baton.v1.RunService.ChangeMany:input_type -> baton.v1.ChangeRunsRequest
+	87,  // 123: baton.v1.RunService.MoveMany:input_type -> baton.v1.MoveRunsRequest
+	55,  // 124: baton.v1.RunService.ListUnresolved:input_type -> baton.v1.ListUnresolvedRequest
+	58,  // 125: baton.v1.RunService.DismissMany:input_type -> baton.v1.DismissStepsRequest
+	3,   // 126: baton.v1.WorkflowService.Put:output_type -> baton.v1.PutWorkflowResponse
+	0,   // 127: baton.v1.WorkflowService.Get:output_type -> baton.v1.Workflow
+	6,   // 128: baton.v1.WorkflowService.List:output_type -> baton.v1.ListWorkflowsResponse
+	75,  // 129: baton.v1.WorkflowService.Delete:output_type -> baton.v1.DeleteWorkflowResponse
+	9,   // 130: baton.v1.RunService.Start:output_type -> baton.v1.StartRunResponse
+	15,  // 131: baton.v1.RunService.StartMany:output_type -> baton.v1.StartRunsResponse
+	15,  // 132: baton.v1.RunService.StartUnique:output_type -> baton.v1.StartRunsResponse
+	12,  // 133: baton.v1.RunService.StartEach:output_type -> baton.v1.StartEachResponse
+	15,  // 134: baton.v1.RunService.StartGroup:output_type -> baton.v1.StartRunsResponse
+	15,  // 135: baton.v1.RunService.Recover:output_type -> baton.v1.StartRunsResponse
+	25,  // 136: baton.v1.RunService.Get:output_type -> baton.v1.Run
+	18,  // 137: baton.v1.RunService.GetStep:output_type -> baton.v1.StepDetails
+	25,  // 138: baton.v1.RunService.Watch:output_type -> baton.v1.Run
+	21,  // 139: baton.v1.RunService.ListLogs:output_type -> baton.v1.ListRunLogsResponse
+	24,  // 140: baton.v1.RunService.List:output_type -> baton.v1.ListRunsResponse
+	34,  // 141: baton.v1.RunService.Pause:output_type -> baton.v1.PauseRunResponse
+	38,  // 142: baton.v1.RunService.Resume:output_type -> baton.v1.ResumeRunResponse
+	36,  // 143: baton.v1.RunService.Delete:output_type -> baton.v1.DeleteRunResponse
+	40,  // 144: baton.v1.RunService.Cancel:output_type -> baton.v1.CancelRunResponse
+	42,  // 145: baton.v1.RunService.Signal:output_type -> baton.v1.SignalRunResponse
+	99,  // 146: baton.v1.RunService.Send:output_type -> baton.v1.SendMessageResponse
+	100, // 147: baton.v1.RunService.Ask:output_type -> baton.v1.AskResponse
+	102, // 148: baton.v1.RunService.GetState:output_type -> baton.v1.PublishedState
+	46,  // 149: baton.v1.RunService.Retry:output_type -> baton.v1.RetryRunResponse
+	48,  // 150: baton.v1.RunService.PlanRetry:output_type -> baton.v1.RetryPlan
+	52,  // 151: baton.v1.RunService.Undo:output_type -> baton.v1.UndoStepResponse
+	54,  // 152: baton.v1.RunService.Dismiss:output_type -> baton.v1.DismissStepResponse
+	62,  // 153: baton.v1.RunService.Restart:output_type -> baton.v1.RestartRunResponse
+	66,  // 154: baton.v1.RunService.Rerun:output_type -> baton.v1.RerunStepResponse
+	68,  // 155: baton.v1.RunService.Skip:output_type -> baton.v1.SkipStepResponse
+	48,  // 156: baton.v1.RunService.PlanRepair:output_type -> baton.v1.RetryPlan
+	48,  // 157: baton.v1.RunService.PlanRedrive:output_type -> baton.v1.RetryPlan
+	70,  // 158: baton.v1.RunService.GetApprovalLink:output_type -> baton.v1.GetApprovalLinkResponse
+	73,  // 159: baton.v1.RunService.CreateToken:output_type -> baton.v1.RunToken
+	90,  // 160: baton.v1.RunService.Count:output_type -> baton.v1.RunCounts
+	77,  // 161: baton.v1.RunService.ListApprovals:output_type -> baton.v1.ListApprovalsResponse
+	84,  // 162: baton.v1.RunService.GetHistory:output_type -> baton.v1.RunHistory
+	82,  // 163: baton.v1.RunService.ListRecords:output_type -> baton.v1.ListStepRecordsResponse
+	94,  // 164: baton.v1.RunService.ChangeMany:output_type -> baton.v1.RunChanges
+	94,  // 165: baton.v1.RunService.MoveMany:output_type -> baton.v1.RunChanges
+	56,  // 166: baton.v1.RunService.ListUnresolved:output_type -> baton.v1.UnresolvedPage
+	59,  // 167: baton.v1.RunService.DismissMany:output_type -> baton.v1.Dismissals
+	126, // [126:168] is the sub-list for method output_type
+	84,  // [84:126] is the sub-list for method input_type
 	84,  // [84:84] is the sub-list for extension type_name
 	84,  // [84:84] is the sub-list for extension extendee
 	0,   // [0:84] is the sub-list for field type_name
@@ -8434,7 +8394,6 @@ func file_baton_v1_workflow_proto_init() {
 	file_baton_v1_workflow_proto_msgTypes[39].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[41].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[43].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[44].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[47].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[49].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[50].OneofWrappers = []any{}

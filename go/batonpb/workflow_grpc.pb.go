@@ -263,16 +263,12 @@ const (
 	RunService_Ask_FullMethodName             = "/baton.v1.RunService/Ask"
 	RunService_GetState_FullMethodName        = "/baton.v1.RunService/GetState"
 	RunService_Retry_FullMethodName           = "/baton.v1.RunService/Retry"
-	RunService_RetryDecided_FullMethodName    = "/baton.v1.RunService/RetryDecided"
-	RunService_RetryChecked_FullMethodName    = "/baton.v1.RunService/RetryChecked"
 	RunService_PlanRetry_FullMethodName       = "/baton.v1.RunService/PlanRetry"
 	RunService_Undo_FullMethodName            = "/baton.v1.RunService/Undo"
 	RunService_Dismiss_FullMethodName         = "/baton.v1.RunService/Dismiss"
 	RunService_Restart_FullMethodName         = "/baton.v1.RunService/Restart"
 	RunService_Rerun_FullMethodName           = "/baton.v1.RunService/Rerun"
 	RunService_Skip_FullMethodName            = "/baton.v1.RunService/Skip"
-	RunService_RerunDecided_FullMethodName    = "/baton.v1.RunService/RerunDecided"
-	RunService_SkipDecided_FullMethodName     = "/baton.v1.RunService/SkipDecided"
 	RunService_PlanRepair_FullMethodName      = "/baton.v1.RunService/PlanRepair"
 	RunService_PlanRedrive_FullMethodName     = "/baton.v1.RunService/PlanRedrive"
 	RunService_GetApprovalLink_FullMethodName = "/baton.v1.RunService/GetApprovalLink"
@@ -282,8 +278,6 @@ const (
 	RunService_GetHistory_FullMethodName      = "/baton.v1.RunService/GetHistory"
 	RunService_ListRecords_FullMethodName     = "/baton.v1.RunService/ListRecords"
 	RunService_ChangeMany_FullMethodName      = "/baton.v1.RunService/ChangeMany"
-	RunService_ChangePinned_FullMethodName    = "/baton.v1.RunService/ChangePinned"
-	RunService_ChangeDecided_FullMethodName   = "/baton.v1.RunService/ChangeDecided"
 	RunService_MoveMany_FullMethodName        = "/baton.v1.RunService/MoveMany"
 	RunService_ListUnresolved_FullMethodName  = "/baton.v1.RunService/ListUnresolved"
 	RunService_DismissMany_FullMethodName     = "/baton.v1.RunService/DismissMany"
@@ -297,7 +291,7 @@ type RunServiceClient interface {
 	Start(ctx context.Context, in *StartRunRequest, opts ...grpc.CallOption) (*StartRunResponse, error)
 	// Starts 1 to 1,000 runs, all or none.
 	StartMany(ctx context.Context, in *StartRunsRequest, opts ...grpc.CallOption) (*StartRunsResponse, error)
-	// StartMany for runs with unique keys. A server that would ignore those keys refuses it.
+	// The same as StartMany. The outbox relay of Python's SDK calls it.
 	StartUnique(ctx context.Context, in *StartRunsRequest, opts ...grpc.CallOption) (*StartRunsResponse, error)
 	// Does up to 100 independent calls of Start at once. Each succeeds or fails by itself.
 	StartEach(ctx context.Context, in *StartEachRequest, opts ...grpc.CallOption) (*StartEachResponse, error)
@@ -332,10 +326,6 @@ type RunServiceClient interface {
 	GetState(ctx context.Context, in *GetStateRequest, opts ...grpc.CallOption) (*PublishedState, error)
 	// Runs failed and cancelled steps again, and those behind them.
 	Retry(ctx context.Context, in *RetryRunRequest, opts ...grpc.CallOption) (*RetryRunResponse, error)
-	// The same as Retry.
-	RetryDecided(ctx context.Context, in *RetryRunRequest, opts ...grpc.CallOption) (*RetryRunResponse, error)
-	// The same as Retry.
-	RetryChecked(ctx context.Context, in *RetryRunRequest, opts ...grpc.CallOption) (*RetryRunResponse, error)
 	// What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be.
 	PlanRetry(ctx context.Context, in *PlanRetryRequest, opts ...grpc.CallOption) (*RetryPlan, error)
 	// Compensates an unresolved step. A run that has ended runs until that is done, and ends again.
@@ -348,9 +338,6 @@ type RunServiceClient interface {
 	Rerun(ctx context.Context, in *RerunStepRequest, opts ...grpc.CallOption) (*RerunStepResponse, error)
 	// Goes on as if a step had succeeded without an output.
 	Skip(ctx context.Context, in *SkipStepRequest, opts ...grpc.CallOption) (*SkipStepResponse, error)
-	// The same as Rerun and Skip.
-	RerunDecided(ctx context.Context, in *RerunStepRequest, opts ...grpc.CallOption) (*RerunStepResponse, error)
-	SkipDecided(ctx context.Context, in *SkipStepRequest, opts ...grpc.CallOption) (*SkipStepResponse, error)
 	// As PlanRetry, for a retry, a rerun, a skip or a restart.
 	PlanRepair(ctx context.Context, in *PlanRepairRequest, opts ...grpc.CallOption) (*RetryPlan, error)
 	// What JobService.Redrive would do with the run of one job. It changes nothing, and is refused when the redrive would be.
@@ -369,10 +356,6 @@ type RunServiceClient interface {
 	ListRecords(ctx context.Context, in *ListStepRecordsRequest, opts ...grpc.CallOption) (*ListStepRecordsResponse, error)
 	// Retries, cancels, pauses or resumes up to 100 runs that match a filter, newest first.
 	ChangeMany(ctx context.Context, in *ChangeRunsRequest, opts ...grpc.CallOption) (*RunChanges, error)
-	// ChangeMany for a filter with pinned_version. A server that would ignore that condition refuses it.
-	ChangePinned(ctx context.Context, in *ChangeRunsRequest, opts ...grpc.CallOption) (*RunChanges, error)
-	// The same for a retry with decisions.
-	ChangeDecided(ctx context.Context, in *ChangeRunsRequest, opts ...grpc.CallOption) (*RunChanges, error)
 	// Moves up to 100 pinned runs to another code version, each if that version fits its history. Takes up to 26 seconds.
 	MoveMany(ctx context.Context, in *MoveRunsRequest, opts ...grpc.CallOption) (*RunChanges, error)
 	// The unresolved steps of up to 20 runs that match a filter, newest first.
@@ -598,26 +581,6 @@ func (c *runServiceClient) Retry(ctx context.Context, in *RetryRunRequest, opts 
 	return out, nil
 }
 
-func (c *runServiceClient) RetryDecided(ctx context.Context, in *RetryRunRequest, opts ...grpc.CallOption) (*RetryRunResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(RetryRunResponse)
-	err := c.cc.Invoke(ctx, RunService_RetryDecided_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *runServiceClient) RetryChecked(ctx context.Context, in *RetryRunRequest, opts ...grpc.CallOption) (*RetryRunResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(RetryRunResponse)
-	err := c.cc.Invoke(ctx, RunService_RetryChecked_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *runServiceClient) PlanRetry(ctx context.Context, in *PlanRetryRequest, opts ...grpc.CallOption) (*RetryPlan, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RetryPlan)
@@ -672,26 +635,6 @@ func (c *runServiceClient) Skip(ctx context.Context, in *SkipStepRequest, opts .
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SkipStepResponse)
 	err := c.cc.Invoke(ctx, RunService_Skip_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *runServiceClient) RerunDecided(ctx context.Context, in *RerunStepRequest, opts ...grpc.CallOption) (*RerunStepResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(RerunStepResponse)
-	err := c.cc.Invoke(ctx, RunService_RerunDecided_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *runServiceClient) SkipDecided(ctx context.Context, in *SkipStepRequest, opts ...grpc.CallOption) (*SkipStepResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(SkipStepResponse)
-	err := c.cc.Invoke(ctx, RunService_SkipDecided_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -788,26 +731,6 @@ func (c *runServiceClient) ChangeMany(ctx context.Context, in *ChangeRunsRequest
 	return out, nil
 }
 
-func (c *runServiceClient) ChangePinned(ctx context.Context, in *ChangeRunsRequest, opts ...grpc.CallOption) (*RunChanges, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(RunChanges)
-	err := c.cc.Invoke(ctx, RunService_ChangePinned_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *runServiceClient) ChangeDecided(ctx context.Context, in *ChangeRunsRequest, opts ...grpc.CallOption) (*RunChanges, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(RunChanges)
-	err := c.cc.Invoke(ctx, RunService_ChangeDecided_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *runServiceClient) MoveMany(ctx context.Context, in *MoveRunsRequest, opts ...grpc.CallOption) (*RunChanges, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RunChanges)
@@ -846,7 +769,7 @@ type RunServiceServer interface {
 	Start(context.Context, *StartRunRequest) (*StartRunResponse, error)
 	// Starts 1 to 1,000 runs, all or none.
 	StartMany(context.Context, *StartRunsRequest) (*StartRunsResponse, error)
-	// StartMany for runs with unique keys. A server that would ignore those keys refuses it.
+	// The same as StartMany. The outbox relay of Python's SDK calls it.
 	StartUnique(context.Context, *StartRunsRequest) (*StartRunsResponse, error)
 	// Does up to 100 independent calls of Start at once. Each succeeds or fails by itself.
 	StartEach(context.Context, *StartEachRequest) (*StartEachResponse, error)
@@ -881,10 +804,6 @@ type RunServiceServer interface {
 	GetState(context.Context, *GetStateRequest) (*PublishedState, error)
 	// Runs failed and cancelled steps again, and those behind them.
 	Retry(context.Context, *RetryRunRequest) (*RetryRunResponse, error)
-	// The same as Retry.
-	RetryDecided(context.Context, *RetryRunRequest) (*RetryRunResponse, error)
-	// The same as Retry.
-	RetryChecked(context.Context, *RetryRunRequest) (*RetryRunResponse, error)
 	// What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be.
 	PlanRetry(context.Context, *PlanRetryRequest) (*RetryPlan, error)
 	// Compensates an unresolved step. A run that has ended runs until that is done, and ends again.
@@ -897,9 +816,6 @@ type RunServiceServer interface {
 	Rerun(context.Context, *RerunStepRequest) (*RerunStepResponse, error)
 	// Goes on as if a step had succeeded without an output.
 	Skip(context.Context, *SkipStepRequest) (*SkipStepResponse, error)
-	// The same as Rerun and Skip.
-	RerunDecided(context.Context, *RerunStepRequest) (*RerunStepResponse, error)
-	SkipDecided(context.Context, *SkipStepRequest) (*SkipStepResponse, error)
 	// As PlanRetry, for a retry, a rerun, a skip or a restart.
 	PlanRepair(context.Context, *PlanRepairRequest) (*RetryPlan, error)
 	// What JobService.Redrive would do with the run of one job. It changes nothing, and is refused when the redrive would be.
@@ -918,10 +834,6 @@ type RunServiceServer interface {
 	ListRecords(context.Context, *ListStepRecordsRequest) (*ListStepRecordsResponse, error)
 	// Retries, cancels, pauses or resumes up to 100 runs that match a filter, newest first.
 	ChangeMany(context.Context, *ChangeRunsRequest) (*RunChanges, error)
-	// ChangeMany for a filter with pinned_version. A server that would ignore that condition refuses it.
-	ChangePinned(context.Context, *ChangeRunsRequest) (*RunChanges, error)
-	// The same for a retry with decisions.
-	ChangeDecided(context.Context, *ChangeRunsRequest) (*RunChanges, error)
 	// Moves up to 100 pinned runs to another code version, each if that version fits its history. Takes up to 26 seconds.
 	MoveMany(context.Context, *MoveRunsRequest) (*RunChanges, error)
 	// The unresolved steps of up to 20 runs that match a filter, newest first.
@@ -998,12 +910,6 @@ func (UnimplementedRunServiceServer) GetState(context.Context, *GetStateRequest)
 func (UnimplementedRunServiceServer) Retry(context.Context, *RetryRunRequest) (*RetryRunResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Retry not implemented")
 }
-func (UnimplementedRunServiceServer) RetryDecided(context.Context, *RetryRunRequest) (*RetryRunResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method RetryDecided not implemented")
-}
-func (UnimplementedRunServiceServer) RetryChecked(context.Context, *RetryRunRequest) (*RetryRunResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method RetryChecked not implemented")
-}
 func (UnimplementedRunServiceServer) PlanRetry(context.Context, *PlanRetryRequest) (*RetryPlan, error) {
 	return nil, status.Error(codes.Unimplemented, "method PlanRetry not implemented")
 }
@@ -1021,12 +927,6 @@ func (UnimplementedRunServiceServer) Rerun(context.Context, *RerunStepRequest) (
 }
 func (UnimplementedRunServiceServer) Skip(context.Context, *SkipStepRequest) (*SkipStepResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Skip not implemented")
-}
-func (UnimplementedRunServiceServer) RerunDecided(context.Context, *RerunStepRequest) (*RerunStepResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method RerunDecided not implemented")
-}
-func (UnimplementedRunServiceServer) SkipDecided(context.Context, *SkipStepRequest) (*SkipStepResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method SkipDecided not implemented")
 }
 func (UnimplementedRunServiceServer) PlanRepair(context.Context, *PlanRepairRequest) (*RetryPlan, error) {
 	return nil, status.Error(codes.Unimplemented, "method PlanRepair not implemented")
@@ -1054,12 +954,6 @@ func (UnimplementedRunServiceServer) ListRecords(context.Context, *ListStepRecor
 }
 func (UnimplementedRunServiceServer) ChangeMany(context.Context, *ChangeRunsRequest) (*RunChanges, error) {
 	return nil, status.Error(codes.Unimplemented, "method ChangeMany not implemented")
-}
-func (UnimplementedRunServiceServer) ChangePinned(context.Context, *ChangeRunsRequest) (*RunChanges, error) {
-	return nil, status.Error(codes.Unimplemented, "method ChangePinned not implemented")
-}
-func (UnimplementedRunServiceServer) ChangeDecided(context.Context, *ChangeRunsRequest) (*RunChanges, error) {
-	return nil, status.Error(codes.Unimplemented, "method ChangeDecided not implemented")
 }
 func (UnimplementedRunServiceServer) MoveMany(context.Context, *MoveRunsRequest) (*RunChanges, error) {
 	return nil, status.Error(codes.Unimplemented, "method MoveMany not implemented")
@@ -1444,42 +1338,6 @@ func _RunService_Retry_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
-func _RunService_RetryDecided_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(RetryRunRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(RunServiceServer).RetryDecided(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: RunService_RetryDecided_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(RunServiceServer).RetryDecided(ctx, req.(*RetryRunRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _RunService_RetryChecked_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(RetryRunRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(RunServiceServer).RetryChecked(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: RunService_RetryChecked_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(RunServiceServer).RetryChecked(ctx, req.(*RetryRunRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _RunService_PlanRetry_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PlanRetryRequest)
 	if err := dec(in); err != nil {
@@ -1584,42 +1442,6 @@ func _RunService_Skip_Handler(srv interface{}, ctx context.Context, dec func(int
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(RunServiceServer).Skip(ctx, req.(*SkipStepRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _RunService_RerunDecided_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(RerunStepRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(RunServiceServer).RerunDecided(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: RunService_RerunDecided_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(RunServiceServer).RerunDecided(ctx, req.(*RerunStepRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _RunService_SkipDecided_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(SkipStepRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(RunServiceServer).SkipDecided(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: RunService_SkipDecided_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(RunServiceServer).SkipDecided(ctx, req.(*SkipStepRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1786,42 +1608,6 @@ func _RunService_ChangeMany_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
-func _RunService_ChangePinned_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ChangeRunsRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(RunServiceServer).ChangePinned(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: RunService_ChangePinned_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(RunServiceServer).ChangePinned(ctx, req.(*ChangeRunsRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _RunService_ChangeDecided_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ChangeRunsRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(RunServiceServer).ChangeDecided(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: RunService_ChangeDecided_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(RunServiceServer).ChangeDecided(ctx, req.(*ChangeRunsRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _RunService_MoveMany_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(MoveRunsRequest)
 	if err := dec(in); err != nil {
@@ -1960,14 +1746,6 @@ var RunService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _RunService_Retry_Handler,
 		},
 		{
-			MethodName: "RetryDecided",
-			Handler:    _RunService_RetryDecided_Handler,
-		},
-		{
-			MethodName: "RetryChecked",
-			Handler:    _RunService_RetryChecked_Handler,
-		},
-		{
 			MethodName: "PlanRetry",
 			Handler:    _RunService_PlanRetry_Handler,
 		},
@@ -1990,14 +1768,6 @@ var RunService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Skip",
 			Handler:    _RunService_Skip_Handler,
-		},
-		{
-			MethodName: "RerunDecided",
-			Handler:    _RunService_RerunDecided_Handler,
-		},
-		{
-			MethodName: "SkipDecided",
-			Handler:    _RunService_SkipDecided_Handler,
 		},
 		{
 			MethodName: "PlanRepair",
@@ -2034,14 +1804,6 @@ var RunService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ChangeMany",
 			Handler:    _RunService_ChangeMany_Handler,
-		},
-		{
-			MethodName: "ChangePinned",
-			Handler:    _RunService_ChangePinned_Handler,
-		},
-		{
-			MethodName: "ChangeDecided",
-			Handler:    _RunService_ChangeDecided_Handler,
 		},
 		{
 			MethodName: "MoveMany",

@@ -25,8 +25,6 @@ export async function writeSdkEntries(dist: string): Promise<void> {
   await writeFile(join(dist, "provide-require.mjs"), PROVIDE_REQUIRE);
   const bundled: string[] = [];
   for (const [path, entry] of Object.entries(sdk.exports)) {
-    // These paths name the files of other entries.
-    if (path.startsWith("./v2")) continue;
     if (WEB_ENTRIES.has(path)) {
       const { metafile } = await build({
         entryPoints: [join(dist, "..", entry.source)],

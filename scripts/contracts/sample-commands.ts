@@ -93,7 +93,6 @@ limits reset few
 limits delete few
 pause task fail --reason test --until 1h
 pauses
-holds
 resume task fail
 
 calendars apply calendars.json

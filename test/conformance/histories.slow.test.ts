@@ -118,7 +118,7 @@ describe("stored histories", { skip: lacksPython() }, () => {
           const { kind, actual } = await replay(`older-form/${sample.name}`);
 
           assert.equal(kind, "mismatch");
-          assert.match(actual, /A worker with the SDK of 0\.5 and the old code can finish it/);
+          assert.match(actual, /durable cannot continue it\. See docs\/upgrading\.md/);
         });
 
       it(`${sample.name} is the same if ${sdk} begins, and the SDK changes at every record`, async () => {

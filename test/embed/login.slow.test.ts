@@ -55,7 +55,7 @@ for (const language of ["TypeScript", "Python"]) {
 
         assert.equal(await shop.run(""), "done");
         assert.match(shop.log(), /cannot take the entries/);
-        assert.ok((await shop.checks()).includes("outbox"));
+        assert.ok((await shop.checks()).includes("risk: outbox_closed"));
         for (const verb of ["grant", "alter"]) {
           const [, remedy = ""] = (await shop.run(url)).split("owner: ");
           assert.ok(remedy.startsWith(verb), remedy);
@@ -63,7 +63,7 @@ for (const language of ["TypeScript", "Python"]) {
           await asAdminIn(name, remedy.replace(/[^;]*$/, ""));
         }
 
-        await until(async () => !(await shop.checks()).includes("outbox"));
+        await until(async () => !(await shop.checks()).includes("risk: outbox_closed"));
         assert.equal(await shop.run(url), "done");
       });
 
@@ -76,7 +76,7 @@ for (const language of ["TypeScript", "Python"]) {
         const relay = createOutbox(pool).relay({ address: shop.address, signal: stopping.signal });
         stage.after(() => relay);
         stage.after(() => stopping.abort());
-        await until(async () => !(await shop.checks()).includes("outbox"));
+        await until(async () => !(await shop.checks()).includes("risk: outbox_closed"));
 
         assert.doesNotMatch(await shop.run(url), /cannot take/);
         await until(

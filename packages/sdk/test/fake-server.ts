@@ -90,7 +90,7 @@ export class FakeServer {
     server.addService(SecretServiceService, { ...scripts.secrets });
     server.addService(ServerServiceService, { ...scripts.servers });
     // No input is too large to be sent as it is.
-    const limits = ValueLimits.fromPartial({ payloadBytesMax: 2 ** 30, isSupported: true });
+    const limits = ValueLimits.fromPartial({ payloadBytesMax: 2 ** 30 });
     const getLimits: ValueServiceServer["getLimits"] = (_call, answer) => answer(null, limits);
     server.addService(ValueServiceService, { getLimits });
     server.addService(WorkerServiceService, { connect, ...scripts.workers });

@@ -79,9 +79,7 @@ def file_that_defines(module: str, function: str, name: str | None = None) -> st
             options = (it for call in one.decorator_list for it in getattr(call, "keywords", ()))
             names = [getattr(it.value, "value", None) for it in options if it.arg == "name"]
             marks = (ast.unparse(getattr(it, "func", it)) for it in one.decorator_list)
-            is_work = any(
-                mark.removeprefix("batonq.").removeprefix("v2.") in _DECORATORS for mark in marks
-            )
+            is_work = any(mark.removeprefix("batonq.") in _DECORATORS for mark in marks)
             return file if name is None or (is_work and names in ([], [name])) else None
     return None
 

@@ -20,12 +20,6 @@ def baton(_baton_server: "Callable[[], TemporaryServer]") -> "Iterator[Baton]":
 
 
 @pytest.fixture
-def baton_v2(baton: "Baton") -> "Baton":
-    """Another name for `baton`."""
-    return baton
-
-
-@pytest.fixture
 def baton_eager() -> Iterator[None]:
     """`task.enqueue()` runs its task in place, without a server."""
     from .testing import eager

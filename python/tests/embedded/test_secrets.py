@@ -46,11 +46,11 @@ def test_text_stays_text_under_django(start, monkeypatch, tmp_path):
     assert "sizes [16, 16, 16]" in start("-c", code).finish()
 
 
-def test_text_stays_text_in_django_tasks_under_the_v2_names(start, monkeypatch, tmp_path):
+def test_text_stays_text_in_django_tasks(start, monkeypatch, tmp_path):
     pytest.importorskip("django.tasks")
     (tmp_path / "settings.py").write_text(
-        'INSTALLED_APPS = ["batonq.v2.django"]\n'
-        'TASKS = {"default": {"BACKEND": "batonq.v2.django.BatonBackend"}}\n'
+        'INSTALLED_APPS = ["batonq.django"]\n'
+        'TASKS = {"default": {"BACKEND": "batonq.django.BatonBackend"}}\n'
         'DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "db"}}'
     )
     (tmp_path / "mail.py").write_text(

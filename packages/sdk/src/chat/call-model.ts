@@ -296,7 +296,7 @@ class ModelAttempt {
       own !== undefined || (this.#response !== undefined && mayBlamePrompt(thrown));
     if (mayBeContent || control?.kind === "fatal") {
       const forPage = own ?? "The model has refused the request.";
-      // A refusal is recorded as a 1 ms wait, so that a worker of an earlier release replays it as a retry.
+      // A turn calls the model again only after a wait, and stored histories have that wait after each refusal.
       return mayBeContent && Math.max(refusals, 1) <= this.omissions.length
         ? { forPage, isRefusal: true, waitMs: 1 }
         : { forPage };

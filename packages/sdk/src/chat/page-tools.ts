@@ -2,6 +2,7 @@
 import type { UIMessageChunk } from "ai";
 
 import { memberAt } from "../base/member-at.ts";
+import { refuse } from "../base/errors.ts";
 import { newId } from "../web/request-text.ts";
 import { runsInPage } from "./page-messages.ts";
 import { withoutCallback, type Answers, type ChatReply, type ClaimReply } from "./protocol.ts";
@@ -22,11 +23,10 @@ export class PageTools {
 
   async claim(turn: string, calls: readonly string[]): Promise<ClaimReply> {
     const by = (this.#claimant ??= newId());
-    // A worker of an earlier release knows no claims.
-    const { claim = { granted: calls, received: [], chunks: [] } } = await this.#ask({
-      turn,
-      claim: { by, calls },
-    });
+    const { claim } = await this.#ask({ turn, claim: { by, calls } });
+    // Without an answer, another page may run the same calls.
+    if (claim === undefined)
+      refuse(`The chat has refused the claim of ${calls.length} tool calls.`);
     return by === this.#claimant ? claim : this.claim(turn, calls);
   }
 

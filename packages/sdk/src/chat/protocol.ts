@@ -16,7 +16,6 @@ export const TURN = "chat:turn:";
 export type ChatCommand =
   | string
   | ({ readonly message: UIMessage } & Asking)
-  /** Without `message`, so that a worker of an earlier release refuses it, and does not ignore the changes. */
   | ({ readonly question: UIMessage } & Asking & Changes)
   | { readonly stop: string }
   | Answers;

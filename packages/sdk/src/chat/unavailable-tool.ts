@@ -6,7 +6,6 @@ import { messageOf } from "../worker/job-error.ts";
 const CODE = "tool_unavailable";
 
 export function unavailableTool(delayMs: number, cause: unknown): RetryAfter {
-  // Workers of 0.4 recognise the error by its name and the start of its message, so both must stay for a rollback.
   const message = `The tool is not available: ${messageOf(cause)}`;
   return Object.assign(new RetryAfter(delayMs, message, { cause }), { code: CODE });
 }

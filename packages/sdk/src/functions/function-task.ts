@@ -105,8 +105,8 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
       cache.keep(key, own());
     else abandon(own());
     if (end.kind === "failed") throw fatalOf(end.error);
-    // The server plans repairs by `rules`. They stay unset for a history of the older form, so that a worker of 0.5 can still go on with
-    // it.
+    // The server plans repairs by `rules`. They stay unset for a history of the older form, which tells the server that the run is not
+    // adopted.
     const rules = replay.history.isOlder ? undefined : "durable";
     if (end.kind !== "mismatch") return { ...end, rules, ...(endsClean && { isClean: true }) };
     const offer = replay.offers.get(end.value);

@@ -1,12 +1,15 @@
 /**
- * How `baton_outbox.step_result` marks the rows of jobs.
+ * How `baton_outbox.step_result` marks the rows of jobs: the second part of their key is `job`, where a step's key has its generation.
  *
- * `baton outbox prune` of release 0.4 deletes every old row whose run does not exist. It would delete the row of a job that still exists,
- * and a redrive of that job would write again. So a job's row is dated far into the future, where that release never finds it old.
+ * `baton outbox prune` of release 0.6 recognises such a row only by a date far in the future. It would delete any other row whose run does
+ * not exist, and a redrive of the job would then write again. So the SDKs also write that date, and the age of a row must allow for it.
  */
 
-/** SQL. It is added to the `created_at` of a job's row. It is in hours, which have one length in all time zones. The Python SDK has the same. */
+/** SQL. It is added to the `created_at` of a job's row. It is in hours, which have one length in all time zones. The other SDKs have the same. */
 export const JOB_RESULT_OFFSET = "interval '10000000 hours'";
 
-/** SQL for a row of `step_result`. Half the offset, so that a clock that was set back does not turn a step's row into a job's. */
-export const IS_JOB_RESULT: string = `(created_at > now() + ${JOB_RESULT_OFFSET} / 2)`;
+/** SQL for a row of `step_result`. */
+export const IS_JOB_RESULT = "(split_part(key, ':', 2) = 'job')";
+
+/** SQL for the time at which a row was written. Half the offset decides, so that a clock that was set back does not make a row look old. */
+export const RESULT_WRITTEN_AT: string = `(case when created_at > now() + ${JOB_RESULT_OFFSET} / 2 then created_at - ${JOB_RESULT_OFFSET} else created_at end)`;

@@ -82,7 +82,6 @@ export function entryOfEvent(
     correlationId: event,
     idempotencyKey: id,
     tags: tagList?.tags,
-    debounce: { key: "order", delayMs: 1 },
     traceParent: traceParent || undefined,
     startedBy,
     retentionMs,

@@ -133,6 +133,6 @@ create or replace function baton_outbox.emit(
 ) returns uuid language plpgsql as $$
 begin
   return baton_outbox.enqueue('run', '*app event', payload,
-    jsonb_build_object('correlationId', name, 'idempotencyKey', id, 'tags', tags, 'debounce', '{"key": "order", "delayMs": 1}'::jsonb), namespace);
+    jsonb_build_object('correlationId', name, 'idempotencyKey', id, 'tags', tags), namespace);
 end $$;
 `;

@@ -1,7 +1,7 @@
 /** The statements of the relay and of the outbox's administration. Each commits by itself, and is safe to repeat. */
 import { HEAP_BYTES } from "../base/memory/heap.ts";
 import { ORDER_REQUIRED, PARKED } from "./held-keys.ts";
-import { IS_JOB_RESULT, JOB_RESULT_OFFSET } from "./job-result.ts";
+import { IS_JOB_RESULT, RESULT_WRITTEN_AT } from "./job-result.ts";
 import { EVENT_ENTRY } from "./transaction.ts";
 
 /** A `pg` pool on the application's database, or anything with the same `query`. */
@@ -289,7 +289,7 @@ export function stepResultList(
     `select key, split_part(key, ':', 1) as "ownerId", ${IS_JOB_RESULT} as "isOfJob"
        from baton_outbox.step_result
       where key > $2
-        and case when ${IS_JOB_RESULT} then created_at - ${JOB_RESULT_OFFSET} else created_at end < now() - $1::float8 * interval '1 ms'
+        and ${RESULT_WRITTEN_AT} < now() - $1::float8 * interval '1 ms'
       order by key
       limit 1000`,
     [ageMs, afterKey],

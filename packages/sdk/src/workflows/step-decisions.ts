@@ -45,12 +45,6 @@ export interface DismissOptions {
   readonly answer?: "happened" | "never_happened" | "reversed" | undefined;
 }
 
-/**
- * Makes the server ask for decisions. A server that is not upgraded yet would otherwise repair without asking, and could ship a refunded
- * order.
- */
-const ASKING = { requireDecisions: true };
-
 /** The largest number of the wire's `int32`. */
 const REPAIR_COUNT_MAX = 2 ** 31 - 1;
 
@@ -68,7 +62,7 @@ export function toRedriveChecks(
 ): Omit<wire.PlanRedriveRequest, "jobId"> {
   // `ids.map(client.redrive)` passes an index.
   if (typeof options === "object" && options !== null) checkOptionNames(options, ["repairCount"]);
-  return { ...ASKING, repairCount: repairCountOf(options) };
+  return { repairCount: repairCountOf(options) };
 }
 
 /** @throws BatonError invalid_argument */
@@ -98,7 +92,7 @@ async function toWireDecisions(
   options: RetryOptions = {},
 ): Promise<wire.RetryDecisions> {
   // `ids.map(runs.retry)` passes an index.
-  if (typeof options !== "object") return { ...ASKING, items: [] };
+  if (typeof options !== "object") return { items: [] };
   checkOptionNames(options, ["decisions", "repairCount", "questionsId"]);
   const { decisions = [] } = options;
   if (!Array.isArray(decisions)) refuse(`decisions must be a list, got ${shown(decisions)}`);
@@ -117,5 +111,5 @@ async function toWireDecisions(
       return { step, answer, result: sealed?.payload ?? "" };
     }),
   );
-  return { ...ASKING, items };
+  return { items };
 }

@@ -123,8 +123,7 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
     .configureHelp({
       groupItems,
       styleTitle: (text) => forTerminal(paint("bold", text)),
-      styleCommandText: withoutAlias,
-      styleSubcommandTerm: (text) => forTerminal(paint("cyan", withoutAlias(text))),
+      styleSubcommandTerm: (text) => forTerminal(paint("cyan", text)),
       styleOptionTerm: (text) => forTerminal(paint("cyan", text)),
     });
   const isAlone = argv[0] !== "completion" && COMMAND_NAMES.includes(argv[0] ?? "");
@@ -140,11 +139,6 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
   else program.configureHelp({ formatHelp: shortHelp });
   const help = new Command("help").argument("[command]").description("Prints help for a command.");
   return program.addHelpCommand(help.helpOption(false).helpGroup("Project:"));
-}
-
-/** Commander prints a command as `name|alias`. Help shows only the name. */
-function withoutAlias(term: string): string {
-  return term.replace(/^([\w-]+)\|[\w-]+/, "$1");
 }
 
 /** Fits a screen of 24 × 80. */

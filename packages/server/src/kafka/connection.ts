@@ -113,8 +113,8 @@ export async function openConsumer(
     maxBytes: FETCH_BYTES_MAX,
     maxWaitTime: 1_000,
     highWaterMark: WAITING_MESSAGES,
-    // The default assigner ignores what members subscribe to. Its protocol stays, because release 0.1 knows no other. In that
-    // protocol members give up all partitions before they join.
+    // The default assigner ignores what members subscribe to. The protocol is the default one, in which members give up all
+    // partitions before they join. With another, a server could not join the group of the previous release in a rolling upgrade.
     partitionAssigner: (current, members, _ownTopics, metadata) =>
       library.cooperativeStickyAssigner(
         current,

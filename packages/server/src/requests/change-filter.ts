@@ -15,8 +15,7 @@ export function checkChangeFilter(filter: object, isDryRun = false): void {
   // without asking for `all`.
   const conditions = Object.entries(filter).filter(([key]) => key !== "hideRepaired");
   if (conditions.some(([key, value]) => key !== "all" || value === true)) return;
-  const message =
-    'filter has no condition. To match everything, pass {"all": true}. An SDK of release 0.5 does not send that field, so upgrade it.';
+  const message = 'filter has no condition. To match everything, pass {"all": true}.';
   throw new AppError("invalid_argument", message, { field: "filter" });
 }
 

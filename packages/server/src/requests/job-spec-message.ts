@@ -25,7 +25,7 @@ export function jobSpecFromMessage(message: JobSpecMessage, payloadBytesMax: num
   const spec: { -readonly [Name in keyof JobSpec]: JobSpec[Name] } = {
     task: message.task,
     input: inputFromBytes(input, isJson, payloadBytesMax),
-    ...readOptions(JOB_OPTIONS, withoutSuffixes(message), "message"),
+    ...readOptions(JOB_OPTIONS, message, "message"),
   };
   // Absent options are not added as undefined, because later checks visit every field of every job.
   if (isJson && inputContentType !== "") spec.inputContentType = undefined;
@@ -59,15 +59,6 @@ export function jobSpecsFromMessages(
 /** An SDK has escaped the text in its input that looks like `${secret.…}`. `fillSecrets` keeps the server from escaping it again. */
 export function inStoredForm(spec: JobSpec): JobSpec {
   return mayNameSecrets(spec.input) ? { ...spec, fillSecrets: spec.fillSecrets ?? true } : spec;
-}
-
-/** The SDKs of 0.5 append `_in_task` and `_with_retention` to `on_conflict`. Both only repeat what other fields of the message say. */
-function withoutSuffixes(message: JobSpecMessage): JobSpecMessage {
-  if (message.onConflict === "") return message;
-  return {
-    ...message,
-    onConflict: message.onConflict.replace(/(_in_task)?(_with_retention)?$/, ""),
-  };
 }
 
 /** Text as in {@link JobSpec}. */

@@ -91,7 +91,7 @@ describe("roles", () => {
     assert.equal(await refusals(), "[]");
   });
 
-  it("have a worker of 0.5 reported while it runs without its refused schedule", async (t) => {
+  it("discard the manifest of any worker whose schedule they refuse", async (t) => {
     const { place, refusals } = aShop(t);
     const read = () => ({ name: "nightly", rule: RARELY, job: { task: "report", input: "null" } });
 
@@ -106,7 +106,10 @@ describe("roles", () => {
       },
     });
 
-    assert.match(await refusals(), /schedule nightly.*schedules:change/);
+    assert.match(
+      await refusals(),
+      /schedule nightly.*so its worker cannot start.*schedules:change/,
+    );
   });
 
   it("allow a signal without other changes, and keep signals for stored roles", async () => {

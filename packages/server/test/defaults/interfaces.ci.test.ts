@@ -180,12 +180,12 @@ describe("every interface", () => {
     assert.deepEqual(await nextInput(), [VALUE, REFERENCE]);
   });
 
-  it("does not escape again what the fetch client of 0.5 has escaped", async () => {
+  it("takes text for text, whatever the user agent is", async () => {
     const body = { task: "take", input: [REFERENCE, `$${REFERENCE}`] };
 
-    await send("POST", "/api/v1/jobs", body, { "user-agent": "baton-sdk-js/0.5.0" });
+    await send("POST", "/api/v1/jobs", body, { "user-agent": "baton-sdk-js/0.6.0" });
 
-    assert.deepEqual(await nextInput(), [VALUE, REFERENCE]);
+    assert.deepEqual(await nextInput(), body.input);
   });
 
   it("refuses a reference in SQL that may come from an SDK of 0.5 or from a visitor", async () => {

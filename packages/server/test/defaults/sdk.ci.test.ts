@@ -59,11 +59,3 @@ test("a job or run fails if JSON would lose a value that its code gives", async 
   await assert.rejects((await baton.client.enqueue(lossy, null)).result(), /NaN/);
   await assert.rejects((await baton.client.runs.start(publishing, null)).result(), /NaN/);
 });
-
-test("the entry points with /v2 name the same modules", () => {
-  for (const [name, path] of [
-    ...["", "/ai", "/fetch", "/testing"].map((one) => ["@baton/sdk", one]),
-    ...["", "/testing"].map((one) => ["@baton/server", one]),
-  ])
-    assert.equal(import.meta.resolve(`${name}/v2${path}`), import.meta.resolve(`${name}${path}`));
-});

@@ -49,7 +49,7 @@ it("any server tells of the stalled loops of all", async (t) => {
   const { findings } = await one.operations.diagnose();
   assert.deepEqual(
     findings
-      .filter(({ check }) => check === "loops")
+      .filter(({ check }) => check.startsWith("risk: loop_"))
       .map(({ severity, message }) => [severity, message]),
     [["error", "The loop prune on one is 121 s behind."]],
   );

@@ -168,7 +168,9 @@ describe("a database that has lost commits under a running server", () => {
   });
 
   it("names the polled attempts whose reports it may have lost", async () => {
-    const findings = (await client.diagnose()).findings.filter(({ check }) => check === "restore");
+    const findings = (await client.diagnose()).findings.filter(
+      ({ check }) => check === "risk: polled_before_restore",
+    );
 
     assert.equal(findings.length, 2);
     assert.ok(findings[0]?.message.includes(held.get("kept")?.workflowInstanceId ?? "none"));

@@ -190,6 +190,13 @@ describe("the transaction of a job", () => {
       "update baton_outbox.step_result set created_at = created_at - interval '2 days'",
     );
     assert.equal(await prune(), 0);
+    // The key marks the row of a job, also without the date that release 0.6 needs.
+    await baton.pool.query(
+      `update baton_outbox.step_result set created_at = now() - interval '2 days'
+        where key = (select min(key) from baton_outbox.step_result where key like $1)`,
+      [`${job.id}:%`],
+    );
+    assert.equal(await prune(), 0);
 
     await baton.client.redrive(job.id);
 

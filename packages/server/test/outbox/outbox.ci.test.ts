@@ -350,6 +350,6 @@ describe("the outbox", () => {
     const list = async (...flags: string[]) =>
       (await runCli(t, ["outbox", "list", ...flags], { env })).stdout;
     assert.match(await list("--state", "quarantined"), /strict +quarantined.*invalid_input/);
-    assert.match(await list("--state", "set_aside", "--json"), /"state": ?"set_aside"/);
+    assert.match(await list("--state", "quarantined", "--json"), /"state": ?"set_aside"/);
   });
 });

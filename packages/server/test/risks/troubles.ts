@@ -282,6 +282,36 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
       };
     }),
   ],
+  runs_of_older_form: [
+    trouble(["runs cancel"], async (place) => {
+      const raced = durable({
+        name: "raced",
+        async run(_input: null, ctx) {
+          await ctx.race("race", { soon: ctx.sleep("soon", 1), late: ctx.sleep("late", "1d") });
+          await ctx.waitFor("go");
+        },
+      });
+      const first = await place.deploy({ workflows: [raced] });
+      const { id: runId } = await place.client.runs.start(raced, null);
+      await until(async () => {
+        const { steps } = await place.client.runs.get(runId);
+        return steps[0]?.state === "pending" && steps.some(({ name }) => name === "signal:go");
+      });
+      await first.stop();
+      // test/upgrade has real runs of the older form.
+      await place.query(
+        `update baton.function_record set head = replace(head, '"rules":"durable"', '"rules":"strict"') where run_id = $1`,
+        runId,
+      );
+      await place.query(
+        `update baton.run set revision = revision + 1, state = replace(state::text, '"isDurable":true', '"isDurable":false')::json where id = $1`,
+        runId,
+      );
+      await place.deploy({ workflows: [raced] });
+      await place.client.runs.signal(runId, { name: "go" });
+      return { runId };
+    }),
+  ],
   run_unsubscribed: [
     trouble([], async ({ client }) => {
       const cancelOn = [{ event: "cancelled", key: "${payload.id}", runKey: "${input.id}" }];

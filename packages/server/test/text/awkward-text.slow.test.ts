@@ -222,7 +222,10 @@ describe(`awkward text (BATON_TEST_SEED=${SEED})`, () => {
   it("stops no loop, and causes no error in the server's log", async () => {
     const { findings, setAside } = await present(tenants[0]).operations.diagnose();
 
-    assert.deepEqual([findings.filter(({ check }) => check === "loops"), setAside], [[], []]);
+    assert.deepEqual(
+      [findings.filter(({ check }) => check.startsWith("risk: loop_")), setAside],
+      [[], []],
+    );
     assert.deepEqual(
       server.log.filter((line) => /"level":[56]0/.test(line)),
       [],

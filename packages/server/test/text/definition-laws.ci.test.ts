@@ -146,12 +146,12 @@ describe("a workflow", () => {
 });
 
 describe("a file of schedules", () => {
-  it("may have an empty queue and 0 slots for the defaults", () => {
-    const entry = { name: "a", rule: {}, job: { task: "t", queue: "", slots: 0 } };
+  it("does not take 0 slots for the default", () => {
+    const entry = { name: "a", rule: {}, job: { task: "t", slots: 0 } };
 
-    const { value } = readShape(SchedulesFile, { schedules: [entry] });
+    const { problems } = readShape(SchedulesFile, { schedules: [entry] });
 
-    assert.deepEqual(value?.schedules[0]?.job, { task: "t" });
+    assert.match(JSON.stringify(problems), /job\.slots/);
   });
 
   it("may have empty lists, which hide no other problem", () => {

@@ -379,7 +379,7 @@ async function aBucket(t: TestContext, endpoint: string, name = BUCKET): Promise
 
 async function lostValues(client: Client): Promise<readonly string[]> {
   const { findings } = await client.diagnose();
-  return findings.filter(({ check }) => check === "values").map(({ message }) => message);
+  return findings.filter(({ check }) => check === "risk: value_lost").map(({ message }) => message);
 }
 
 /** A database, a prefix and a proxy for one test. */

@@ -81,11 +81,7 @@ describe("the repair of a refunded order without answers", () => {
     "the SDK's skip": ({ runId }) => sdk(baton.client.runs.skip(runId, "ship")),
     "the SDK's redrive": ({ jobId }) => sdk(baton.client.redrive(jobId)),
     "baton runs retry": ({ runId }, t) => cli(t, "runs", "retry", runId),
-    "baton runs retry --require-decisions": ({ runId }, t) =>
-      cli(t, "runs", "retry", runId, "--require-decisions"),
     "baton dlq redrive": ({ jobId }, t) => cli(t, "dlq", "redrive", jobId),
-    "baton dlq redrive --require-decisions": ({ jobId }, t) =>
-      cli(t, "dlq", "redrive", jobId, "--require-decisions"),
     "the REST retry": ({ runId }) => rest(`runs/${runId}/retry`),
     "the REST retry with requireDecisions: false": ({ runId }) =>
       rest(`runs/${runId}/retry`, { requireDecisions: false }),

@@ -129,8 +129,6 @@ def event_of(
     options: dict[str, Any] = {
         "correlationId": name,
         **({"idempotencyKey": id} if id else {}),
-        # Merges no events. Relays of release 0.3 kept events in order by it; later ones ignore it.
-        "debounce": {"key": "order", "delayMs": 1},
         **read_options(JobOptions, {"tags": tags or None, "retention": retention}),
     }
     return Submission(ENTRY_NAME, Payload("payload", text, is_compared=True), options)

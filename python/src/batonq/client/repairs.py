@@ -104,14 +104,11 @@ async def plan_redrive(job: Remote) -> RetryPlan:
 
 
 def _check_fields(repair_count: object) -> dict[str, Any]:
-    # Without this flag, an older server would retry without asking for decisions, and could, for
-    # example, ship an order that was refunded.
-    asking = {"requireDecisions": True}
     if repair_count is None:
-        return asking
+        return {}
     if type(repair_count) is not int or repair_count < 0:
         refuse(f"repair_count must be the repair_count of a plan, got {shown(repair_count)}")
-    return {**asking, "repairCount": repair_count}
+    return {"repairCount": repair_count}
 
 
 async def _json_of(api: Api, decisions: Sequence[Decision] | None) -> bytes:

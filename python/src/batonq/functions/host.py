@@ -106,7 +106,7 @@ class _Host:
             if offer := end.get("accept"):
                 end["accept"] = {**offer, "text": explained(offer["text"])}
         # The server plans repairs by a run's `rules`. They are left out while the history has no
-        # record of `@durable`, because a worker of 0.5 can still continue such a run.
+        # record of `@durable`, which tells the server that the run is not adopted.
         return end if execution.replay.history.is_older else {**end, "rules": "durable"}
 
     def _take(self, key: object) -> Execution:

@@ -23,8 +23,8 @@ _BEGIN = """select cast(pg_current_xact_id() as text),
 _CLAIM = """insert into baton_outbox.step_result (key)
             select cast(%(key)s as text) where cast(pg_current_xact_id() as text) = %(id)s
                 on conflict do nothing returning key"""
-# `baton outbox prune` of release 0.4 deletes every old row whose run does not exist, and a redriven
-# job would then write again. So a job's row is dated into the future, as in the TypeScript SDK.
+# `baton outbox prune` of release 0.6 recognises a job's row only by a date in the future. It would
+# delete any other row whose run does not exist, and a redriven job would then write again.
 _CLAIM_OF_JOB = """insert into baton_outbox.step_result (key, created_at)
                    select cast(%(key)s as text), clock_timestamp() + interval '10000000 hours'
                     where cast(pg_current_xact_id() as text) = %(id)s

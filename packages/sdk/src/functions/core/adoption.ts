@@ -3,8 +3,8 @@
  * `lenient`, or absent. Names, keys and the order of delivery are those of `durable`, so an ordinary history replays unchanged, and the next
  * record of a step gives it the rules `durable`. This file finds the records that the older form has made by other rules.
  *
- * Until a replay has reached every record without a problem, it writes nothing, and each problem pauses the run. So the history stays as
- * a worker of 0.5 needs it to finish the run.
+ * Until a replay has reached every record without a problem, it writes nothing, and each problem pauses the run. So corrected code can
+ * still adopt the run, and the ledger lists its effects after a forced cancel.
  */
 import { FAILURE, HALT, isFinal, STOP, UNWIND } from "./fold-record.ts";
 import type { History } from "./history.ts";
@@ -12,7 +12,7 @@ import type { Step } from "./step.ts";
 
 /** This text comes first in the reason of a pause, because the server cuts off the end of a long reason. */
 export const NOT_ADOPTED =
-  "The run has begun with workflow({ run }), and durable cannot continue it. A worker with the SDK of 0.5 and the old code can finish it.\n";
+  "The run has begun with workflow({ run }), and durable cannot continue it. See docs/upgrading.md#runs-of-the-older-function-form.\n";
 
 const ENDING = "It has begun to clean up or to compensate.";
 const INFERRED = /^\((?:removed|threw after)\) /;

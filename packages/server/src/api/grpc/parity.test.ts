@@ -199,16 +199,9 @@ const NOT_IN_SDK: Exceptions = {
   "submitStream() sends batches by SubmitMany, whose answers can be recovered": [
     "jobs.submitStream",
   ],
-  "only the SDKs of 0.5 call these": [
+  "for other gRPC clients; the SDK has its manifest, PlanRepair and StartMany": [
     "appEvents.applySubscriptions",
-    "jobs.redriveChecked",
-    "runs.changeDecided",
-    "runs.changePinned",
     "runs.planRetry",
-    "runs.rerunDecided",
-    "runs.retryChecked",
-    "runs.retryDecided",
-    "runs.skipDecided",
     "runs.startUnique",
   ],
 };

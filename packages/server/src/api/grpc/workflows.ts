@@ -187,17 +187,13 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
         return { runId, values: values.map((one) => ({ ...one, value: Buffer.from(one.value) })) };
       },
       retry,
-      retryDecided: retry,
-      retryChecked: retry,
       planRetry: ({ runId, decisions }, operations) =>
         operations.runRetryPlan(runId, decisionsOf(decisions)),
       undo: ({ runId, step }, operations) => operations.runUndo(runId, step),
       dismiss: ({ runId, step, answer }, operations) =>
         operations.runDismiss(runId, step, factOf(answer)),
       rerun,
-      rerunDecided: rerun,
       skip,
-      skipDecided: skip,
       planRepair: ({ runId, kind, step, input, decisions, repairCount, questionsId }, operations) =>
         operations.runRepairPlan(runId, {
           kind: memberOf(REPAIR_KINDS, kind),
@@ -216,8 +212,6 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
       },
       getHistory: ({ runId }, operations) => operations.runHistoryGet(runId),
       changeMany,
-      changePinned: changeMany,
-      changeDecided: changeMany,
       moveMany: ({ filter = {}, ...options }, operations) => {
         refuseUnset(sentFields(filter));
         return operations.runMoveMany({

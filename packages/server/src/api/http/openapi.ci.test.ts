@@ -273,7 +273,7 @@ function fullOperations(): Operations {
       runId: JOB_ID,
       values: [{ name: "t", value: "1" }],
     }),
-    valueLimits: async () => ({ payloadBytesMax: 1, valueBytesMax: 2, isSupported: true }),
+    valueLimits: async () => ({ payloadBytesMax: 1, valueBytesMax: 2 }),
     streamList: async () => [{ name: "out", position: 1, bytes: 2 }],
     appEventList: async () => ({ items: [APP_EVENT] }),
     appEventGet: async () => APP_EVENT,
@@ -660,17 +660,11 @@ describe("the OpenAPI document", () => {
     );
     assert.ok(withQuery.length >= 11);
 
-    // Releases in which these had no query ignored every parameter.
-    const open = new Set([
-      "/api/v1/keys",
-      "/api/v1/channels",
-      "/api/v1/runs/x",
-      "/api/v1/runs/x/events",
-      "/api/v1/runs/x/steps/x",
-      "/api/v1/app-events/x/x/retry",
-    ]);
-    for (const [path] of withQuery.filter(([one]) => !open.has(one))) {
-      const response = await app.inject(`${path}?zzz=1&${REQUIRED_QUERIES[path] ?? ""}`);
+    const document = (await app.inject("/api/v1/openapi.json")).json<Document>();
+    for (const [path, method, { requestBody }] of withQuery) {
+      const url = `${path}?zzz=1&${REQUIRED_QUERIES[path] ?? ""}`;
+      const payload = requestBody && requiredProperties(document, requestBody);
+      const response = await app.inject({ method, url, ...(payload && { payload }) });
 
       assert.match(
         problemLine(response),

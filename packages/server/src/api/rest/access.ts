@@ -33,7 +33,6 @@ function keyRoutes(app: HttpApp): void {
         Type.String({ description: "Id of a key: only the keys that its revocation would end." }),
       ),
     },
-    isQueryOpen: true,
     response: { 200: listOf(Key), ...refusals(404) },
     handler: async ({ query, operations }) => ({
       items: await operations.keyList(query.createdWith),

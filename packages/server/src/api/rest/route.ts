@@ -51,8 +51,6 @@ interface Route<Params extends TSchema, Query extends TProperties, Body extends 
   readonly params?: Params;
   /** The query parameters of the route. Any other parameter is refused. */
   readonly query?: Query;
-  /** Ignores unknown query parameters. It is for routes that had no parameters in an earlier release, and so ignored all of them. */
-  readonly isQueryOpen?: true;
   readonly body?: Body;
   /** Treats a missing body as `{}`. */
   readonly isBodyOptional?: true;
@@ -86,7 +84,7 @@ type AddRoute = <
 /** @param tag groups the routes in the OpenAPI document */
 export function routesOf(app: HttpApp, tag: string): AddRoute {
   return (line, route) => {
-    const { calls, repeat, params, query, isQueryOpen, isBodyOptional, handler, ...given } = route;
+    const { calls, repeat, params, query, isBodyOptional, handler, ...given } = route;
     const [method = "", url = ""] = line.split(" ");
     const names = Array.from(
       url.matchAll(/(?<=:)\w+/g),
@@ -97,7 +95,7 @@ export function routesOf(app: HttpApp, tag: string): AddRoute {
       tags: [tag],
       ...(isBodyOptional && given.body && { [OPTIONAL_BODY]: true }),
       ...(names.length > 0 && { params: params ?? Type.Object(Object.fromEntries(names)) }),
-      ...(query && { querystring: isQueryOpen ? Type.Object(query) : closed(query) }),
+      ...(query && { querystring: closed(query) }),
     };
     app.route({
       method,

@@ -38,7 +38,13 @@ import { closed, paging, routesOf } from "./route.ts";
 import { isValidated } from "./workflow-json.ts";
 import { runJson } from "./run-json.ts";
 import { REPAIR_KINDS } from "../../workflows/runs/domain/retry-plan.ts";
-import { decisionFields, decisionsOf, fact, repairCount } from "./repairs/decisions.ts";
+import {
+  decisionFields,
+  decisionsOf,
+  fact,
+  repairCount,
+  requireDecisions,
+} from "./repairs/decisions.ts";
 
 const Started = Type.Object({
   runId: Type.String({ format: "uuid" }),
@@ -164,7 +170,6 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     operationId: "getRun",
     summary: "One run with its steps",
     query: { ...stepRange, generation },
-    isQueryOpen: true,
     response: { 200: textOf(Run), ...refusals(400, 404) },
     handler: async ({ params, query, operations }, reply) => {
       const text = await runJson(await operations.runGet(params.id, query, query.generation));
@@ -178,7 +183,6 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     description:
       "Server-sent events named `run`, each a whole run: its current state, then after each change until it finishes.",
     query: stepRange,
-    isQueryOpen: true,
     response: {
       200: eventStream("run", "Run"),
       ...refusals(400, 404, 429),
@@ -211,7 +215,6 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     operationId: "getStep",
     summary: "One step with its attempts and its whole output",
     query: { generation },
-    isQueryOpen: true,
     response: { 200: viewOf(StepDetails), ...refusals(400, 404) },
     handler: ({ params, query, operations }) =>
       operations.stepGet(params.id, params.step, query.generation),
@@ -311,7 +314,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     operationId: "retryRun",
     summary: "Retries a run's failed and cancelled steps and their downstream steps",
     calls: ["runRetry"],
-    body: closed({ ...decisionFields, repairCount }),
+    body: closed({ ...decisionFields, repairCount, requireDecisions }),
     isBodyOptional: true,
     response: done,
     handler: (request) =>

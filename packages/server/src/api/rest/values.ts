@@ -36,7 +36,6 @@ function addRoutes(app: HttpApp): void {
       200: Type.Object({
         payloadBytesMax: Type.Integer(),
         valueBytesMax: Type.Integer(),
-        isSupported: Type.Boolean(),
       }),
     },
     handler: ({ operations }) => operations.valueLimits(),

@@ -28,7 +28,7 @@ import { parseJsonText } from "../../base/json/json-text.ts";
 import { PAYLOAD_BYTES_MAX_DEFAULT } from "../../base/limits.ts";
 import { TEXT_FACTOR } from "../../base/memory/memory-budget.ts";
 import { isLivePath } from "../rest/live/cors.ts";
-import { isFromSdk, wantsReferences } from "./inline-values.ts";
+import { wantsReferences } from "./inline-values.ts";
 import { partsOf } from "./value-calls.ts";
 
 declare module "fastify" {
@@ -149,7 +149,7 @@ export async function setPayloadsAside(
   // The server cannot fill a secret into a stored value. So a reference in one is refused, and an escape is removed.
   const namesSecrets =
     request.routeOptions.url?.includes("/jobs") === true &&
-    (isFromSdk(request) || /"fillSecrets"\s*:\s*true/.test(outer.text));
+    (wantsReferences(request) || /"fillSecrets"\s*:\s*true/.test(outer.text));
   const payloads = new Map<string, string>();
   const pause = pauses();
   for (const [index, { name, json, isStored }] of pieces.entries()) {

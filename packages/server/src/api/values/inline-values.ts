@@ -30,13 +30,6 @@ export function wantsReferences({ headers }: Pick<FastifyRequest, "headers">): b
   return headers[VALUES_HEADER] === "references";
 }
 
-/** Whether an SDK sends the request, and so has escaped its inputs. The fetch client sends the header for references only with a codec. */
-export function isFromSdk(request: Pick<FastifyRequest, "headers">): boolean {
-  return (
-    wantsReferences(request) || (request.headers["user-agent"] ?? "").startsWith("baton-sdk-js/")
-  );
-}
-
 export function needsInlining(request: FastifyRequest, text: string): boolean {
   if (!wantsReferences(request)) return text.includes(OPAQUE_MARKER) || hasEscapedName(text);
   const agent = request.headers["user-agent"] ?? "";

@@ -35,11 +35,11 @@ it("baton doctor names tasks without workers and quarantined items, as text", as
   assert.equal(exitCode, 1);
   assert.match(
     stdout,
-    /error \(quarantine\): \[Stalled work\] The loop promote_jobs cannot process 1 item\.\n {2}Fix the reason/,
+    /error \(risk: item_set_aside\): \[Stalled work\] The loop promote_jobs cannot process 1 item\.\n {2}Fix the reason/,
   );
   assert.match(
     stdout,
-    /warning \(workers\): \[Stalled work\] Jobs of the task mail wait in the queue default/,
+    /warning \(risk: worker_missing\): \[Stalled work\] Jobs of the task mail wait in the queue default/,
   );
   assert.match(
     stdout,

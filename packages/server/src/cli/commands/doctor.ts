@@ -115,10 +115,9 @@ function diagnosisText({ findings, risks, setAside }: Diagnosis): string {
   return [...texts, ...Array.from(byLoop, setAsideText), summary].join("\n\n");
 }
 
-function findingText({ severity, check, kind, harm, message, remedy }: Finding): string {
-  const label = kind === "outbox_set_aside" ? "quarantine" : check;
+function findingText({ severity, check, harm, message, remedy }: Finding): string {
   const head = paint(severity === "error" ? "red" : "yellow", printable(severity));
-  return `${head} (${printable(label)}): ${[harmLabel(harm), printableBlock(message, "    ")].filter(Boolean).join(" ")}\n  ${withCommandName(printableBlock(remedy, "  "))}`;
+  return `${head} (${printable(check)}): ${[harmLabel(harm), printableBlock(message, "    ")].filter(Boolean).join(" ")}\n  ${withCommandName(printableBlock(remedy, "  "))}`;
 }
 
 function setAsideText([loop, items]: readonly [string, readonly SetAsideItem[]]): string {

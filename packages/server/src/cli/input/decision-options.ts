@@ -1,6 +1,6 @@
 /** The flags with which an operator decides about steps in a repair. */
 import type { RetryDecision, RetryOptions } from "@baton/sdk";
-import { Option, type Command } from "commander";
+import type { Command } from "commander";
 
 import { parseInteger } from "./option-values.ts";
 import { parseJsonText } from "../output/json-text.ts";
@@ -42,13 +42,7 @@ export function withDecisionOptions(command: Command): Command {
       "prefer --never-happened or --reversed, which say which key it needs",
       collect,
     )
-    .option("--questions <id>", "as the dry run prints it; a run that has other questions refuses")
-    .addOption(requireDecisionsOption());
-}
-
-/** It has no effect. Scripts that follow the guides of release 0.5 send it, and an unknown option would fail them. */
-export function requireDecisionsOption(): Option {
-  return new Option("--require-decisions").hideHelp();
+    .option("--questions <id>", "as the dry run prints it; a run that has other questions refuses");
 }
 
 export interface RepairCountFlags {

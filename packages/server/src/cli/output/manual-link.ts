@@ -7,19 +7,23 @@ import { manualDirectory } from "../../manual/pages.ts";
 
 export const HOLDS_PAGE = "troubleshooting.md#reasons";
 
-/** By the name of the check, up to a colon. */
+/** By the name of the check, or by its part before a colon. */
 export const FINDING_PAGES: ReadonlyMap<string, string> = new Map([
-  ["loops", "troubleshooting.md#background-loops"],
-  ["quarantine", "troubleshooting.md#quarantined-items"],
   ["risk", "troubleshooting.md#work-at-risk"],
-  ["workers", "jobs.md#run-workers"],
-  ["task names", "python-reference.md#task-names"],
-  ["code versions", "function-reference.md#a-version-without-a-worker"],
-  ["restore", "postgresql.md#after-a-restore"],
-  ["values", "values.md#s3"],
+  ["risk: loop_stalled", "troubleshooting.md#background-loops"],
+  ["risk: loop_failing", "troubleshooting.md#background-loops"],
+  ["risk: item_set_aside", "troubleshooting.md#quarantined-items"],
+  ["risk: item_given_up", "troubleshooting.md#quarantined-items"],
+  ["risk: worker_missing", "jobs.md#run-workers"],
+  ["risk: task_name_shared", "python-reference.md#task-names"],
+  ["risk: code_version_missing", "function-reference.md#a-version-without-a-worker"],
+  ["risk: runs_of_older_form", "upgrading.md#runs-of-the-older-function-form"],
+  ["risk: polled_before_restore", "postgresql.md#after-a-restore"],
+  ["risk: value_lost", "values.md#s3"],
+  ["risk: outbox_closed", "server-reference.md#checks-at-start"],
+  ["risk: outbox_outdated", "server-reference.md#checks-at-start"],
   ["publication", "postgresql.md#logical-replication"],
   ["read_replica", "postgresql.md#read-replica"],
-  ["outbox", "server-reference.md#checks-at-start"],
   ["database_url", "server-reference.md#parameters-of-libpq"],
   ["tls", "security.md#public-addresses"],
   ["cluster", "compatibility.md#joining-a-cluster"],
@@ -38,7 +42,9 @@ export const FINDING_PAGES: ReadonlyMap<string, string> = new Map([
 
 /** The page for a finding of `doctor`. */
 export function findingPage(check: string): string {
-  return FINDING_PAGES.get(check.replace(/:.*/, "")) ?? "troubleshooting.md";
+  return (
+    FINDING_PAGES.get(check) ?? FINDING_PAGES.get(check.replace(/:.*/, "")) ?? "troubleshooting.md"
+  );
 }
 
 /** @returns undefined for a code without a section, such as one of wrong usage */

@@ -15,7 +15,7 @@ const FIELDS_MAX = 32;
 const SECRET_BYTES_MIN = 24;
 const SECRET_BYTES_MAX = 64;
 /** RFC 8314 section 3.3. */
-export const SMTP_PORT = 587;
+const SMTP_PORT = 587;
 export const SMTP_TLS_PORT = 465;
 
 const ADDRESS = /^(?:[^<>@,;]*<[^\s<>@,;]+@[^\s<>@,;]+>|[^\s<>@,;]+@[^\s<>@,;]+)$/;

@@ -99,7 +99,7 @@ describe("the port of an e-mail channel", () => {
     assert.deepEqual([portOf("tls"), portOf("starttls"), portOf("none")], [465, 587, 587]);
   });
 
-  it("stays when the channel is applied again", () => {
-    assert.equal(portOf("tls", [{ ...mail, security: "tls", port: 587 }]), 587);
+  it("does not depend on the channel that it replaces", () => {
+    assert.equal(portOf("tls", [{ ...mail, security: "tls", port: 587 }]), 465);
   });
 });

@@ -9,13 +9,7 @@ import { problemAt, type SpecProblem } from "../../base/names.ts";
 import { mustBe, readShape, type Shaped } from "../../base/shape/read-shape.ts";
 import * as shape from "../../base/shape/shapes.ts";
 import { zoneProblems } from "../../schedules/domain/read-times.ts";
-import {
-  BUILT_IN_CHANNELS,
-  COMMON_FIELDS,
-  hasReference,
-  SMTP_PORT,
-  SMTP_TLS_PORT,
-} from "./channel-kinds.ts";
+import { BUILT_IN_CHANNELS, COMMON_FIELDS, hasReference, SMTP_TLS_PORT } from "./channel-kinds.ts";
 
 const ChannelBase = shape.fields(COMMON_FIELDS);
 type ChannelBase = z.output<typeof ChannelBase>;
@@ -169,9 +163,7 @@ function readChannel(
 ): Shaped<Channel> {
   const { name, kind: named, quietHours, ...own } = given;
   const all = [...new Set([...CHANNEL_KINDS, ...kinds.keys()])];
-  // Earlier releases accepted a list of one word, such as `kind: [slack]`, and such files must keep working.
-  const words = [named].flat(Infinity);
-  const kind = memberNamed(all, words.length === 1 ? words[0] : named) ?? "";
+  const kind = memberNamed(all, named) ?? "";
   const builtIn = CHANNEL_KINDS.find((one) => one === kind);
   if (builtIn !== undefined)
     return readShape<Channel>(BUILT_IN_CHANNELS[builtIn], completed(builtIn, given, before), {
@@ -199,12 +191,8 @@ function completed(kind: BuiltInKind, given: Fields, before: Channel | undefined
   const channel: Record<string, unknown> = { ...given, kind };
   if (DESTINATION_FIELDS[kind].every(isSame))
     for (const name of SECRET_FIELDS[kind]) channel[name] ??= stored[name];
-  if (kind === "email" && memberNamed(["tls"], given["security"]) !== undefined) {
-    // Release 0.1 gave every channel port 587, even with TLS. Applying the same file again must not move such a channel to port 465.
-    const keepsPort =
-      isSame("host") && stored["security"] === "tls" && stored["port"] === SMTP_PORT;
-    channel["port"] ??= keepsPort ? SMTP_PORT : SMTP_TLS_PORT;
-  }
+  if (kind === "email" && memberNamed(["tls"], given["security"]) !== undefined)
+    channel["port"] ??= SMTP_TLS_PORT;
   return channel;
 }
 

@@ -2,7 +2,6 @@
 import { optionsAt } from "@baton/sdk/internal";
 import { z } from "zod";
 
-import { isJsonObject } from "../../base/json/exact-json.ts";
 import * as shape from "../../base/shape/shapes.ts";
 import { optionShapes } from "../../engine/jobs/domain/option-shapes.ts";
 import { Calendar, RULE_FIELDS, SchedulePolicy } from "./rule.ts";
@@ -25,7 +24,7 @@ export const ScheduleEntry = shape.fields({
   description: shape.text.optional(),
   rule: shape.fields({ ...RULE_FIELDS, cron: Cron.optional(), every: Every.optional() }),
   policy: SchedulePolicy.optional(),
-  job: z.preprocess(withoutZeroValues, Job),
+  job: Job,
 });
 export type ScheduleEntry = z.output<typeof ScheduleEntry>;
 
@@ -37,16 +36,3 @@ export const SchedulesFile = shape.fields({
   calendars: Calendars.default([]),
   schedules: shape.anyList(ScheduleEntry).superRefine(shape.uniqueNames("schedules")),
 });
-
-/**
- * Treats `queue: ""` and `slots: 0` as absent. Earlier releases did, because Protobuf cannot tell them apart, and such files must keep
- * working.
- */
-function withoutZeroValues(job: unknown): unknown {
-  if (!isJsonObject(job)) return job;
-  return {
-    ...job,
-    ...(job["queue"] === "" && { queue: null }),
-    ...(job["slots"] === 0 && { slots: null }),
-  };
-}

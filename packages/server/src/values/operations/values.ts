@@ -37,8 +37,6 @@ export const VALUES = {
     run: async ({ payloadBytesMax, valueBytesMax }: Context) => ({
       payloadBytesMax,
       valueBytesMax,
-      // SDKs of 0.5 store and encrypt no values without it.
-      isSupported: true,
     }),
   }),
 

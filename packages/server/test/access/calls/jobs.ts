@@ -308,7 +308,6 @@ export const JOB_CASES = {
     changes: [
       rest("POST /api/v1/jobs/{id}/redrive", { param: deadId }),
       rpc(JobServiceService.redrive, (theirs) => RedriveRequest.fromPartial(dead(theirs))),
-      rpc(JobServiceService.redriveChecked, (theirs) => RedriveRequest.fromPartial(dead(theirs))),
       rpc(MasterServiceService.retryFromDlq, dead),
     ],
     renew: aDeadJob,

@@ -127,12 +127,6 @@ export const WORKFLOW_CASES = {
       rpc(RunServiceService.changeMany, () =>
         ChangeRunsRequest.fromPartial({ kind: "cancel", filter: { workflow: "w" } }),
       ),
-      rpc(RunServiceService.changePinned, () =>
-        ChangeRunsRequest.fromPartial({ kind: "cancel", filter: { workflow: "w" } }),
-      ),
-      rpc(RunServiceService.changeDecided, () =>
-        ChangeRunsRequest.fromPartial({ kind: "cancel", filter: { workflow: "w" } }),
-      ),
     ],
   },
   runMoveMany: {
@@ -382,8 +376,6 @@ export const WORKFLOW_CASES = {
     changes: [
       rest("POST /api/v1/runs/{id}/retry", inRun("failed")),
       rpc(RunServiceService.retry, ofRun("failed", {})),
-      rpc(RunServiceService.retryDecided, ofRun("failed", {})),
-      rpc(RunServiceService.retryChecked, ofRun("failed", {})),
     ],
     renew: another("failed"),
   },
@@ -419,7 +411,6 @@ export const WORKFLOW_CASES = {
     changes: [
       rest("POST /api/v1/runs/{id}/steps/{step}/rerun", { ...inRun("failed"), step: "end" }),
       rpc(RunServiceService.rerun, ofRun("failed", { step: "end", input: "" })),
-      rpc(RunServiceService.rerunDecided, ofRun("failed", { step: "end", input: "" })),
     ],
     renew: another("failed"),
   },
@@ -427,7 +418,6 @@ export const WORKFLOW_CASES = {
     changes: [
       rest("POST /api/v1/runs/{id}/steps/{step}/skip", { ...inRun("waiting"), step: "wait" }),
       rpc(RunServiceService.skip, ofRun("waiting", { step: "wait" })),
-      rpc(RunServiceService.skipDecided, ofRun("waiting", { step: "wait" })),
     ],
     renew: another("waiting"),
   },

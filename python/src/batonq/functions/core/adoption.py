@@ -5,7 +5,7 @@ of `@durable`, so an ordinary history replays unchanged, and the next record of 
 rules `durable`. This file finds the records that the older form has made by other rules.
 
 Until a replay has reached every record without a problem, it writes nothing, and each problem
-pauses the run. So the history stays as a worker of 0.5 needs it to finish the run.
+pauses the run. So corrected code can still adopt the run.
 """
 
 import math
@@ -16,7 +16,7 @@ from .step import Step
 #: This text comes first in the reason of a pause, because the server cuts off a long reason.
 NOT_ADOPTED = (
     "The run has begun with @workflow, and @durable cannot continue it. "
-    "A worker with the SDK of 0.5 and the old code can finish it.\n"
+    "See docs/upgrading.md#runs-of-the-older-function-form.\n"
 )
 
 

@@ -718,10 +718,6 @@ export interface RedriveRequest {
   limit?:
     | number
     | undefined;
-  /** Has no effect: the job of a run is always refused if a retry of the run would need decisions. */
-  requireDecisions?:
-    | boolean
-    | undefined;
   /** For one job of a run, from a plan. The redrive is refused if the run has accepted another repair since. */
   repairCount?: number | undefined;
 }
@@ -5958,7 +5954,7 @@ export const CancelResponse: MessageFns<CancelResponse> = {
 };
 
 function createBaseRedriveRequest(): RedriveRequest {
-  return { jobId: "", filter: undefined, limit: undefined, requireDecisions: undefined, repairCount: undefined };
+  return { jobId: "", filter: undefined, limit: undefined, repairCount: undefined };
 }
 
 export const RedriveRequest: MessageFns<RedriveRequest> = {
@@ -5971,9 +5967,6 @@ export const RedriveRequest: MessageFns<RedriveRequest> = {
     }
     if (message.limit !== undefined) {
       writer.uint32(24).int32(message.limit);
-    }
-    if (message.requireDecisions !== undefined) {
-      writer.uint32(32).bool(message.requireDecisions);
     }
     if (message.repairCount !== undefined) {
       writer.uint32(40).int32(message.repairCount);
@@ -6018,14 +6011,6 @@ export const RedriveRequest: MessageFns<RedriveRequest> = {
             message.limit = reader.int32();
             continue;
           }
-          case 4: {
-            if (tag !== 32) {
-              break;
-            }
-
-            message.requireDecisions = reader.bool();
-            continue;
-          }
           case 5: {
             if (tag !== 40) {
               break;
@@ -6056,7 +6041,6 @@ export const RedriveRequest: MessageFns<RedriveRequest> = {
       ? JobFilter.fromPartial(object.filter)
       : undefined;
     message.limit = object.limit ?? undefined;
-    message.requireDecisions = object.requireDecisions ?? undefined;
     message.repairCount = object.repairCount ?? undefined;
     return message;
   },
@@ -6764,15 +6748,6 @@ export const JobServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** The same as Redrive. */
-    redriveChecked: {
-      name: "RedriveChecked",
-      requestType: RedriveRequest as typeof RedriveRequest,
-      requestStream: false,
-      responseType: RedriveResponse as typeof RedriveResponse,
-      responseStream: false,
-      options: {},
-    },
     /**
      * One job: its present shape at once, again after each change, and the end of the stream after its final state.
      * A filter: each change of state of a matching job from now on, or from `after_sequence` on.
@@ -6993,16 +6968,6 @@ export const JobServiceService = {
     responseSerialize: (value: RedriveResponse): Buffer => Buffer.from(RedriveResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RedriveResponse => RedriveResponse.decode(value),
   },
-  /** The same as Redrive. */
-  redriveChecked: {
-    path: "/baton.v1.JobService/RedriveChecked" as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: RedriveRequest): Buffer => Buffer.from(RedriveRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): RedriveRequest => RedriveRequest.decode(value),
-    responseSerialize: (value: RedriveResponse): Buffer => Buffer.from(RedriveResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): RedriveResponse => RedriveResponse.decode(value),
-  },
   /**
    * One job: its present shape at once, again after each change, and the end of the stream after its final state.
    * A filter: each change of state of a matching job from now on, or from `after_sequence` on.
@@ -7079,8 +7044,6 @@ export interface JobServiceServer extends UntypedServiceImplementation {
   delete: handleUnaryCall<DeleteJobRequest, DeleteJobResponse>;
   /** Puts one dead job or, by filter, up to `limit` dead jobs back to their queues. */
   redrive: handleUnaryCall<RedriveRequest, RedriveResponse>;
-  /** The same as Redrive. */
-  redriveChecked: handleUnaryCall<RedriveRequest, RedriveResponse>;
   /**
    * One job: its present shape at once, again after each change, and the end of the stream after its final state.
    * A filter: each change of state of a matching job from now on, or from `after_sequence` on.
@@ -7369,22 +7332,6 @@ export interface JobServiceClient extends Client {
     callback: (error: ServiceError | null, response: RedriveResponse) => void,
   ): ClientUnaryCall;
   redrive(
-    request: RedriveRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: RedriveResponse) => void,
-  ): ClientUnaryCall;
-  /** The same as Redrive. */
-  redriveChecked(
-    request: RedriveRequest,
-    callback: (error: ServiceError | null, response: RedriveResponse) => void,
-  ): ClientUnaryCall;
-  redriveChecked(
-    request: RedriveRequest,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: RedriveResponse) => void,
-  ): ClientUnaryCall;
-  redriveChecked(
     request: RedriveRequest,
     metadata: Metadata,
     options: Partial<CallOptions>,

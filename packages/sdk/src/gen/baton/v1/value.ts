@@ -27,8 +27,6 @@ export interface ValueLimits {
   payloadBytesMax: number;
   /** Largest payload with its stored values. 0: none are stored. */
   valueBytesMax: number;
-  /** Always true. */
-  isSupported: boolean;
 }
 
 export interface PutValuePartRequest {
@@ -112,7 +110,7 @@ export const GetValueLimitsRequest: MessageFns<GetValueLimitsRequest> = {
 };
 
 function createBaseValueLimits(): ValueLimits {
-  return { payloadBytesMax: 0, valueBytesMax: 0, isSupported: false };
+  return { payloadBytesMax: 0, valueBytesMax: 0 };
 }
 
 export const ValueLimits: MessageFns<ValueLimits> = {
@@ -122,9 +120,6 @@ export const ValueLimits: MessageFns<ValueLimits> = {
     }
     if (message.valueBytesMax !== 0) {
       writer.uint32(16).int32(message.valueBytesMax);
-    }
-    if (message.isSupported !== false) {
-      writer.uint32(24).bool(message.isSupported);
     }
     return writer;
   },
@@ -158,14 +153,6 @@ export const ValueLimits: MessageFns<ValueLimits> = {
             message.valueBytesMax = reader.int32();
             continue;
           }
-          case 3: {
-            if (tag !== 24) {
-              break;
-            }
-
-            message.isSupported = reader.bool();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -185,7 +172,6 @@ export const ValueLimits: MessageFns<ValueLimits> = {
     const message = createBaseValueLimits();
     message.payloadBytesMax = object.payloadBytesMax ?? 0;
     message.valueBytesMax = object.valueBytesMax ?? 0;
-    message.isSupported = object.isSupported ?? false;
     return message;
   },
 };

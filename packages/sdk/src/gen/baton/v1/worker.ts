@@ -110,8 +110,6 @@ export interface Hello {
     | undefined;
   /** The code version of each function, by the name of its workflow. 1 to 128 printable characters. */
   codeVersions: { [key: string]: string };
-  /** Ignored. A worker must follow the `rules` of a function's history. */
-  knowsRules?: boolean | undefined;
   sources?:
     | TaskSources
     | undefined;
@@ -170,11 +168,7 @@ export interface Manifest {
   restartGraceMs?:
     | number
     | undefined;
-  /** Ignored. */
-  protectsOlderWork?:
-    | boolean
-    | undefined;
-  /** The worker does not start if any declaration is refused. The server then applies none of them. */
+  /** Set it to true. A server of 0.6 needs that to discard a manifest with a refused declaration, which later servers always do. */
   stopsIfRefused?: boolean | undefined;
 }
 
@@ -187,7 +181,7 @@ export interface ManifestWorkflow {
 }
 
 export interface Registration {
-  /** If there is one, the worker must not start: see Manifest.stops_if_refused. After `unavailable` it connects again. */
+  /** If there is one, the server has applied no declaration, and the worker must not start. After `unavailable` it connects again. */
   refusals: DeclarationRefusal[];
   /** For the worker's log. */
   warnings: string[];
@@ -1238,7 +1232,6 @@ function createBaseHello(): Hello {
     connection: 0,
     automaticPrefetch: undefined,
     codeVersions: {},
-    knowsRules: undefined,
     sources: undefined,
     keepsDefinitions: undefined,
     manifest: undefined,
@@ -1294,9 +1287,6 @@ export const Hello: MessageFns<Hello> = {
     globalThis.Object.entries(message.codeVersions ?? {}).forEach(([key, value]: [string, string]) => {
       Hello_CodeVersionsEntry.encode({ key: key as any, value }, writer.uint32(122).fork()).join();
     });
-    if (message.knowsRules !== undefined) {
-      writer.uint32(128).bool(message.knowsRules);
-    }
     if (message.sources !== undefined) {
       TaskSources.encode(message.sources, writer.uint32(138).fork()).join();
     }
@@ -1454,14 +1444,6 @@ export const Hello: MessageFns<Hello> = {
             }
             continue;
           }
-          case 16: {
-            if (tag !== 128) {
-              break;
-            }
-
-            message.knowsRules = reader.bool();
-            continue;
-          }
           case 17: {
             if (tag !== 138) {
               break;
@@ -1552,7 +1534,6 @@ export const Hello: MessageFns<Hello> = {
       },
       {},
     );
-    message.knowsRules = object.knowsRules ?? undefined;
     message.sources = (object.sources !== undefined && object.sources !== null)
       ? TaskSources.fromPartial(object.sources)
       : undefined;
@@ -1768,7 +1749,6 @@ function createBaseManifest(): Manifest {
     prunes: [],
     databaseSchema: undefined,
     restartGraceMs: undefined,
-    protectsOlderWork: undefined,
     stopsIfRefused: undefined,
   };
 }
@@ -1801,9 +1781,6 @@ export const Manifest: MessageFns<Manifest> = {
     }
     if (message.restartGraceMs !== undefined) {
       writer.uint32(72).int32(message.restartGraceMs);
-    }
-    if (message.protectsOlderWork !== undefined) {
-      writer.uint32(80).bool(message.protectsOlderWork);
     }
     if (message.stopsIfRefused !== undefined) {
       writer.uint32(88).bool(message.stopsIfRefused);
@@ -1896,14 +1873,6 @@ export const Manifest: MessageFns<Manifest> = {
             message.restartGraceMs = reader.int32();
             continue;
           }
-          case 10: {
-            if (tag !== 80) {
-              break;
-            }
-
-            message.protectsOlderWork = reader.bool();
-            continue;
-          }
           case 11: {
             if (tag !== 88) {
               break;
@@ -1938,7 +1907,6 @@ export const Manifest: MessageFns<Manifest> = {
     message.prunes = object.prunes?.map((e) => e) || [];
     message.databaseSchema = object.databaseSchema ?? undefined;
     message.restartGraceMs = object.restartGraceMs ?? undefined;
-    message.protectsOlderWork = object.protectsOlderWork ?? undefined;
     message.stopsIfRefused = object.stopsIfRefused ?? undefined;
     return message;
   },

@@ -554,8 +554,6 @@ export interface RetryRunRequest {
 
 export interface RetryDecisions {
   items: RetryDecision[];
-  /** Has no effect: every repair is refused until each of its questions has a decision. */
-  requireDecisions?: boolean | undefined;
 }
 
 export interface RetryDecision {
@@ -768,8 +766,6 @@ export interface PlanRepairRequest {
 
 export interface PlanRedriveRequest {
   jobId: string;
-  /** As in RedriveRequest. */
-  requireDecisions?: boolean | undefined;
   repairCount?: number | undefined;
 }
 
@@ -5478,16 +5474,13 @@ export const RetryRunRequest: MessageFns<RetryRunRequest> = {
 };
 
 function createBaseRetryDecisions(): RetryDecisions {
-  return { items: [], requireDecisions: undefined };
+  return { items: [] };
 }
 
 export const RetryDecisions: MessageFns<RetryDecisions> = {
   encode(message: RetryDecisions, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.items ?? []) {
       RetryDecision.encode(v!, writer.uint32(10).fork()).join();
-    }
-    if (message.requireDecisions !== undefined) {
-      writer.uint32(16).bool(message.requireDecisions);
     }
     return writer;
   },
@@ -5513,14 +5506,6 @@ export const RetryDecisions: MessageFns<RetryDecisions> = {
             message.items.push(RetryDecision.decode(reader, reader.uint32()));
             continue;
           }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.requireDecisions = reader.bool();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5539,7 +5524,6 @@ export const RetryDecisions: MessageFns<RetryDecisions> = {
   fromPartial<I extends Exact<DeepPartial<RetryDecisions>, I>>(object: I): RetryDecisions {
     const message = createBaseRetryDecisions();
     message.items = object.items?.map((e) => RetryDecision.fromPartial(e)) || [];
-    message.requireDecisions = object.requireDecisions ?? undefined;
     return message;
   },
 };
@@ -7290,16 +7274,13 @@ export const PlanRepairRequest: MessageFns<PlanRepairRequest> = {
 };
 
 function createBasePlanRedriveRequest(): PlanRedriveRequest {
-  return { jobId: "", requireDecisions: undefined, repairCount: undefined };
+  return { jobId: "", repairCount: undefined };
 }
 
 export const PlanRedriveRequest: MessageFns<PlanRedriveRequest> = {
   encode(message: PlanRedriveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.jobId !== "") {
       writer.uint32(10).string(message.jobId);
-    }
-    if (message.requireDecisions !== undefined) {
-      writer.uint32(16).bool(message.requireDecisions);
     }
     if (message.repairCount !== undefined) {
       writer.uint32(24).int32(message.repairCount);
@@ -7328,14 +7309,6 @@ export const PlanRedriveRequest: MessageFns<PlanRedriveRequest> = {
             message.jobId = reader.string();
             continue;
           }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.requireDecisions = reader.bool();
-            continue;
-          }
           case 3: {
             if (tag !== 24) {
               break;
@@ -7362,7 +7335,6 @@ export const PlanRedriveRequest: MessageFns<PlanRedriveRequest> = {
   fromPartial<I extends Exact<DeepPartial<PlanRedriveRequest>, I>>(object: I): PlanRedriveRequest {
     const message = createBasePlanRedriveRequest();
     message.jobId = object.jobId ?? "";
-    message.requireDecisions = object.requireDecisions ?? undefined;
     message.repairCount = object.repairCount ?? undefined;
     return message;
   },
@@ -11026,7 +10998,7 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** StartMany for runs with unique keys. A server that would ignore those keys refuses it. */
+    /** The same as StartMany. The outbox relay of Python's SDK calls it. */
     startUnique: {
       name: "StartUnique",
       requestType: StartRunsRequest as typeof StartRunsRequest,
@@ -11187,24 +11159,6 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** The same as Retry. */
-    retryDecided: {
-      name: "RetryDecided",
-      requestType: RetryRunRequest as typeof RetryRunRequest,
-      requestStream: false,
-      responseType: RetryRunResponse as typeof RetryRunResponse,
-      responseStream: false,
-      options: {},
-    },
-    /** The same as Retry. */
-    retryChecked: {
-      name: "RetryChecked",
-      requestType: RetryRunRequest as typeof RetryRunRequest,
-      requestStream: false,
-      responseType: RetryRunResponse as typeof RetryRunResponse,
-      responseStream: false,
-      options: {},
-    },
     /** What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be. */
     planRetry: {
       name: "PlanRetry",
@@ -11253,23 +11207,6 @@ export const RunServiceDefinition = {
     /** Goes on as if a step had succeeded without an output. */
     skip: {
       name: "Skip",
-      requestType: SkipStepRequest as typeof SkipStepRequest,
-      requestStream: false,
-      responseType: SkipStepResponse as typeof SkipStepResponse,
-      responseStream: false,
-      options: {},
-    },
-    /** The same as Rerun and Skip. */
-    rerunDecided: {
-      name: "RerunDecided",
-      requestType: RerunStepRequest as typeof RerunStepRequest,
-      requestStream: false,
-      responseType: RerunStepResponse as typeof RerunStepResponse,
-      responseStream: false,
-      options: {},
-    },
-    skipDecided: {
-      name: "SkipDecided",
       requestType: SkipStepRequest as typeof SkipStepRequest,
       requestStream: false,
       responseType: SkipStepResponse as typeof SkipStepResponse,
@@ -11357,24 +11294,6 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** ChangeMany for a filter with pinned_version. A server that would ignore that condition refuses it. */
-    changePinned: {
-      name: "ChangePinned",
-      requestType: ChangeRunsRequest as typeof ChangeRunsRequest,
-      requestStream: false,
-      responseType: RunChanges as typeof RunChanges,
-      responseStream: false,
-      options: {},
-    },
-    /** The same for a retry with decisions. */
-    changeDecided: {
-      name: "ChangeDecided",
-      requestType: ChangeRunsRequest as typeof ChangeRunsRequest,
-      requestStream: false,
-      responseType: RunChanges as typeof RunChanges,
-      responseStream: false,
-      options: {},
-    },
     /** Moves up to 100 pinned runs to another code version, each if that version fits its history. Takes up to 26 seconds. */
     moveMany: {
       name: "MoveMany",
@@ -11427,7 +11346,7 @@ export const RunServiceService = {
     responseSerialize: (value: StartRunsResponse): Buffer => Buffer.from(StartRunsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): StartRunsResponse => StartRunsResponse.decode(value),
   },
-  /** StartMany for runs with unique keys. A server that would ignore those keys refuses it. */
+  /** The same as StartMany. The outbox relay of Python's SDK calls it. */
   startUnique: {
     path: "/baton.v1.RunService/StartUnique" as const,
     requestStream: false as const,
@@ -11606,26 +11525,6 @@ export const RunServiceService = {
     responseSerialize: (value: RetryRunResponse): Buffer => Buffer.from(RetryRunResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RetryRunResponse => RetryRunResponse.decode(value),
   },
-  /** The same as Retry. */
-  retryDecided: {
-    path: "/baton.v1.RunService/RetryDecided" as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: RetryRunRequest): Buffer => Buffer.from(RetryRunRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): RetryRunRequest => RetryRunRequest.decode(value),
-    responseSerialize: (value: RetryRunResponse): Buffer => Buffer.from(RetryRunResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): RetryRunResponse => RetryRunResponse.decode(value),
-  },
-  /** The same as Retry. */
-  retryChecked: {
-    path: "/baton.v1.RunService/RetryChecked" as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: RetryRunRequest): Buffer => Buffer.from(RetryRunRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): RetryRunRequest => RetryRunRequest.decode(value),
-    responseSerialize: (value: RetryRunResponse): Buffer => Buffer.from(RetryRunResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): RetryRunResponse => RetryRunResponse.decode(value),
-  },
   /** What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be. */
   planRetry: {
     path: "/baton.v1.RunService/PlanRetry" as const,
@@ -11679,25 +11578,6 @@ export const RunServiceService = {
   /** Goes on as if a step had succeeded without an output. */
   skip: {
     path: "/baton.v1.RunService/Skip" as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: SkipStepRequest): Buffer => Buffer.from(SkipStepRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): SkipStepRequest => SkipStepRequest.decode(value),
-    responseSerialize: (value: SkipStepResponse): Buffer => Buffer.from(SkipStepResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): SkipStepResponse => SkipStepResponse.decode(value),
-  },
-  /** The same as Rerun and Skip. */
-  rerunDecided: {
-    path: "/baton.v1.RunService/RerunDecided" as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: RerunStepRequest): Buffer => Buffer.from(RerunStepRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): RerunStepRequest => RerunStepRequest.decode(value),
-    responseSerialize: (value: RerunStepResponse): Buffer => Buffer.from(RerunStepResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): RerunStepResponse => RerunStepResponse.decode(value),
-  },
-  skipDecided: {
-    path: "/baton.v1.RunService/SkipDecided" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SkipStepRequest): Buffer => Buffer.from(SkipStepRequest.encode(value).finish()),
@@ -11801,26 +11681,6 @@ export const RunServiceService = {
     responseSerialize: (value: RunChanges): Buffer => Buffer.from(RunChanges.encode(value).finish()),
     responseDeserialize: (value: Buffer): RunChanges => RunChanges.decode(value),
   },
-  /** ChangeMany for a filter with pinned_version. A server that would ignore that condition refuses it. */
-  changePinned: {
-    path: "/baton.v1.RunService/ChangePinned" as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: ChangeRunsRequest): Buffer => Buffer.from(ChangeRunsRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): ChangeRunsRequest => ChangeRunsRequest.decode(value),
-    responseSerialize: (value: RunChanges): Buffer => Buffer.from(RunChanges.encode(value).finish()),
-    responseDeserialize: (value: Buffer): RunChanges => RunChanges.decode(value),
-  },
-  /** The same for a retry with decisions. */
-  changeDecided: {
-    path: "/baton.v1.RunService/ChangeDecided" as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: ChangeRunsRequest): Buffer => Buffer.from(ChangeRunsRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): ChangeRunsRequest => ChangeRunsRequest.decode(value),
-    responseSerialize: (value: RunChanges): Buffer => Buffer.from(RunChanges.encode(value).finish()),
-    responseDeserialize: (value: Buffer): RunChanges => RunChanges.decode(value),
-  },
   /** Moves up to 100 pinned runs to another code version, each if that version fits its history. Takes up to 26 seconds. */
   moveMany: {
     path: "/baton.v1.RunService/MoveMany" as const,
@@ -11859,7 +11719,7 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   start: handleUnaryCall<StartRunRequest, StartRunResponse>;
   /** Starts 1 to 1,000 runs, all or none. */
   startMany: handleUnaryCall<StartRunsRequest, StartRunsResponse>;
-  /** StartMany for runs with unique keys. A server that would ignore those keys refuses it. */
+  /** The same as StartMany. The outbox relay of Python's SDK calls it. */
   startUnique: handleUnaryCall<StartRunsRequest, StartRunsResponse>;
   /** Does up to 100 independent calls of Start at once. Each succeeds or fails by itself. */
   startEach: handleUnaryCall<StartEachRequest, StartEachResponse>;
@@ -11894,10 +11754,6 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   getState: handleUnaryCall<GetStateRequest, PublishedState>;
   /** Runs failed and cancelled steps again, and those behind them. */
   retry: handleUnaryCall<RetryRunRequest, RetryRunResponse>;
-  /** The same as Retry. */
-  retryDecided: handleUnaryCall<RetryRunRequest, RetryRunResponse>;
-  /** The same as Retry. */
-  retryChecked: handleUnaryCall<RetryRunRequest, RetryRunResponse>;
   /** What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be. */
   planRetry: handleUnaryCall<PlanRetryRequest, RetryPlan>;
   /** Compensates an unresolved step. A run that has ended runs until that is done, and ends again. */
@@ -11910,9 +11766,6 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   rerun: handleUnaryCall<RerunStepRequest, RerunStepResponse>;
   /** Goes on as if a step had succeeded without an output. */
   skip: handleUnaryCall<SkipStepRequest, SkipStepResponse>;
-  /** The same as Rerun and Skip. */
-  rerunDecided: handleUnaryCall<RerunStepRequest, RerunStepResponse>;
-  skipDecided: handleUnaryCall<SkipStepRequest, SkipStepResponse>;
   /** As PlanRetry, for a retry, a rerun, a skip or a restart. */
   planRepair: handleUnaryCall<PlanRepairRequest, RetryPlan>;
   /** What JobService.Redrive would do with the run of one job. It changes nothing, and is refused when the redrive would be. */
@@ -11931,10 +11784,6 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   listRecords: handleUnaryCall<ListStepRecordsRequest, ListStepRecordsResponse>;
   /** Retries, cancels, pauses or resumes up to 100 runs that match a filter, newest first. */
   changeMany: handleUnaryCall<ChangeRunsRequest, RunChanges>;
-  /** ChangeMany for a filter with pinned_version. A server that would ignore that condition refuses it. */
-  changePinned: handleUnaryCall<ChangeRunsRequest, RunChanges>;
-  /** The same for a retry with decisions. */
-  changeDecided: handleUnaryCall<ChangeRunsRequest, RunChanges>;
   /** Moves up to 100 pinned runs to another code version, each if that version fits its history. Takes up to 26 seconds. */
   moveMany: handleUnaryCall<MoveRunsRequest, RunChanges>;
   /** The unresolved steps of up to 20 runs that match a filter, newest first. */
@@ -11976,7 +11825,7 @@ export interface RunServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: StartRunsResponse) => void,
   ): ClientUnaryCall;
-  /** StartMany for runs with unique keys. A server that would ignore those keys refuses it. */
+  /** The same as StartMany. The outbox relay of Python's SDK calls it. */
   startUnique(
     request: StartRunsRequest,
     callback: (error: ServiceError | null, response: StartRunsResponse) => void,
@@ -12247,38 +12096,6 @@ export interface RunServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RetryRunResponse) => void,
   ): ClientUnaryCall;
-  /** The same as Retry. */
-  retryDecided(
-    request: RetryRunRequest,
-    callback: (error: ServiceError | null, response: RetryRunResponse) => void,
-  ): ClientUnaryCall;
-  retryDecided(
-    request: RetryRunRequest,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: RetryRunResponse) => void,
-  ): ClientUnaryCall;
-  retryDecided(
-    request: RetryRunRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: RetryRunResponse) => void,
-  ): ClientUnaryCall;
-  /** The same as Retry. */
-  retryChecked(
-    request: RetryRunRequest,
-    callback: (error: ServiceError | null, response: RetryRunResponse) => void,
-  ): ClientUnaryCall;
-  retryChecked(
-    request: RetryRunRequest,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: RetryRunResponse) => void,
-  ): ClientUnaryCall;
-  retryChecked(
-    request: RetryRunRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: RetryRunResponse) => void,
-  ): ClientUnaryCall;
   /** What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be. */
   planRetry(
     request: PlanRetryRequest,
@@ -12370,37 +12187,6 @@ export interface RunServiceClient extends Client {
     callback: (error: ServiceError | null, response: SkipStepResponse) => void,
   ): ClientUnaryCall;
   skip(
-    request: SkipStepRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: SkipStepResponse) => void,
-  ): ClientUnaryCall;
-  /** The same as Rerun and Skip. */
-  rerunDecided(
-    request: RerunStepRequest,
-    callback: (error: ServiceError | null, response: RerunStepResponse) => void,
-  ): ClientUnaryCall;
-  rerunDecided(
-    request: RerunStepRequest,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: RerunStepResponse) => void,
-  ): ClientUnaryCall;
-  rerunDecided(
-    request: RerunStepRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: RerunStepResponse) => void,
-  ): ClientUnaryCall;
-  skipDecided(
-    request: SkipStepRequest,
-    callback: (error: ServiceError | null, response: SkipStepResponse) => void,
-  ): ClientUnaryCall;
-  skipDecided(
-    request: SkipStepRequest,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: SkipStepResponse) => void,
-  ): ClientUnaryCall;
-  skipDecided(
     request: SkipStepRequest,
     metadata: Metadata,
     options: Partial<CallOptions>,
@@ -12545,38 +12331,6 @@ export interface RunServiceClient extends Client {
     callback: (error: ServiceError | null, response: RunChanges) => void,
   ): ClientUnaryCall;
   changeMany(
-    request: ChangeRunsRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: RunChanges) => void,
-  ): ClientUnaryCall;
-  /** ChangeMany for a filter with pinned_version. A server that would ignore that condition refuses it. */
-  changePinned(
-    request: ChangeRunsRequest,
-    callback: (error: ServiceError | null, response: RunChanges) => void,
-  ): ClientUnaryCall;
-  changePinned(
-    request: ChangeRunsRequest,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: RunChanges) => void,
-  ): ClientUnaryCall;
-  changePinned(
-    request: ChangeRunsRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: RunChanges) => void,
-  ): ClientUnaryCall;
-  /** The same for a retry with decisions. */
-  changeDecided(
-    request: ChangeRunsRequest,
-    callback: (error: ServiceError | null, response: RunChanges) => void,
-  ): ClientUnaryCall;
-  changeDecided(
-    request: ChangeRunsRequest,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: RunChanges) => void,
-  ): ClientUnaryCall;
-  changeDecided(
     request: ChangeRunsRequest,
     metadata: Metadata,
     options: Partial<CallOptions>,

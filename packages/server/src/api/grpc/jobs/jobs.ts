@@ -131,7 +131,6 @@ export function jobMethods(context: MethodContext, payloadBytesMax: number): rea
       delete: ({ jobId }, operations) => operations.jobDelete(jobId),
       cancel,
       redrive,
-      redriveChecked: redrive,
       listLogs: async ({ attempt, cursor, ...options }, operations) => {
         const page = await operations.logList({
           ...options,

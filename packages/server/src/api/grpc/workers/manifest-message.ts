@@ -67,7 +67,6 @@ export function manifestFromMessage(message: Manifest, payloadBytesMax: number):
     prunes,
     databaseSchema,
     restartGraceMs,
-    stopsIfRefused: message.stopsIfRefused,
     declarations,
   };
 }

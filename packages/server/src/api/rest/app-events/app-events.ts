@@ -86,7 +86,6 @@ export function appEventRoutes(app: HttpApp): void {
         Type.Boolean({ description: "Replays the event if nothing took it." }),
       ),
     },
-    isQueryOpen: true,
     response,
     handler: ({ params, query, operations }) =>
       operations.appEventRetry(params.name, params.eventId, query.untaken),

@@ -31,7 +31,6 @@ const hasMore = Type.Boolean({
   description:
     "The filter matched more than limit. Call again, for a redrive with a finishedBefore from before the first call, or use a bulk change.",
 });
-const redriveChecks = { requireDecisions, repairCount };
 
 /** @throws AppError invalid_argument: runAt is not an instant */
 export function changeOfBody({
@@ -130,7 +129,7 @@ export function jobChangeRoutes(app: HttpApp): void {
     description: "The job of a run is refused if a retry of the run would need decisions.",
     params: JobParams,
     calls: ["redrive"],
-    body: closed(redriveChecks),
+    body: closed({ requireDecisions, repairCount }),
     isBodyOptional: true,
     response: {
       204: Type.Null({ description: "The job is queued again." }),
@@ -146,7 +145,7 @@ export function jobChangeRoutes(app: HttpApp): void {
       "It changes nothing, and is refused when the redrive would be. The plan of a job that belongs to no run has no steps.",
     params: JobParams,
     calls: ["redrivePlan"],
-    query: redriveChecks,
+    query: { repairCount },
     response: { 200: viewOf(RetryPlan), ...refusals(400, 404, 409) },
     handler: (request) => request.operations.redrivePlan(request.params.id, request.query),
   });

@@ -14,7 +14,7 @@ import { refusals } from "../refusals.ts";
 import { closed, routesOf } from "../route.ts";
 import { listCompiler, readList } from "./bulk-items.ts";
 import { inStoredForm } from "../../../requests/job-spec-message.ts";
-import { isFromSdk } from "../../values/inline-values.ts";
+import { wantsReferences } from "../../values/inline-values.ts";
 import { JobBody, jobSpecOf } from "./job-body.ts";
 import { requestId, writeOnce, type Repeatable } from "./receipts.ts";
 
@@ -129,7 +129,7 @@ function submit(
   unread?: readonly BadJob[],
 ): Promise<readonly SubmitResult[]> {
   const { operations } = request;
-  const specs = isFromSdk(request) ? given.map(inStoredForm) : given;
+  const specs = wantsReferences(request) ? given.map(inStoredForm) : given;
   return writeOnce(request, {
     write: (receiptId) => operations.submit(specs, unread, receiptId),
     recover: (receiptId) => operations.submitRecover(receiptId),

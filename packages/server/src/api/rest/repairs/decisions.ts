@@ -14,7 +14,7 @@ const Decision = closed({
   result: Type.Optional(Type.Unknown({ description: "Of a step in doubt that has happened." })),
 });
 
-/** An ignored field. Programs that follow the guides of release 0.5 send it, and an unknown field would be refused. */
+/** An ignored field. Python's SDK of 0.6 sends it with each retry and redrive, and an unknown field would be refused. */
 export const requireDecisions = Type.Optional(Type.Boolean({ description: "Has no effect." }));
 
 /** The fields with which the body of a repair answers its questions. */
@@ -30,7 +30,6 @@ export const decisionFields = {
       description: "From the plan. A run that has other questions refuses the decisions.",
     }),
   ),
-  requireDecisions,
 };
 
 /** The `answer` of a dismissal. */

@@ -9,11 +9,7 @@ import {
   withFilterOptions,
   type FilterFlags,
 } from "../../input/filter-options.ts";
-import {
-  requireDecisionsOption,
-  withRepairCount,
-  type RepairCountFlags,
-} from "../../input/decision-options.ts";
+import { withRepairCount, type RepairCountFlags } from "../../input/decision-options.ts";
 import { parseInteger } from "../../input/option-values.ts";
 import { countText } from "../../../base/count-text.ts";
 import { hintText } from "../../output/hint-text.ts";
@@ -91,8 +87,7 @@ function redriveCommand(): Command {
   const command = new Command("redrive")
     .description("Requeues a dead job, or all dead jobs that match a filter, with new attempts.")
     .argument("[job]", "id of the job")
-    .option("--dry-run", "show what the redrive of one job would run in its run, and its warnings")
-    .addOption(requireDecisionsOption());
+    .option("--dry-run", "show what the redrive of one job would run in its run, and its warnings");
   withClientOptions(withManyOptions(withFilterOptions(withRepairCount(command), [])));
   return command.action(async (id: string | undefined, flags: RedriveFlags) => {
     if (id !== undefined && (flags.all || isFiltered(flags))) {

@@ -116,7 +116,7 @@ function stateOption(): Option {
   return new Option("--state <state>", "only entries in this state")
     .choices(words)
     .argParser((text) => {
-      const state = STATES.find((one) => [one, quarantineText(one)].includes(text.toLowerCase()));
+      const state = STATES.find((one) => quarantineText(one) === text.toLowerCase());
       if (state !== undefined) return state;
       throw new InvalidArgumentError(`Allowed choices are ${words.join(", ")}.`);
     });

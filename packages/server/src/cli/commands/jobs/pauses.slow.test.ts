@@ -25,13 +25,11 @@ describe("commands about pauses", () => {
   it("pause anything, list it and resume it", async () => {
     const paused = await baton("pause", "queue", "night", "--reason", "too loud", "--until", "2h");
     const listed = await baton("pauses");
-    const byAlias = await baton("holds");
     const resumed = await baton("resume", "queue", "night");
     const again = await baton("resume", "queue", "night");
 
     assert.match(paused.stdout, /^The queue night is paused until .*baton resume queue night\n$/);
     assert.match(listed.stdout, /queue +night .* in 1 h 59 m .*too loud/);
-    assert.match(byAlias.stdout, /queue +night/);
     assert.equal(resumed.stdout, "The queue night is resumed.\n");
     assert.equal(again.exitCode, 7);
   });

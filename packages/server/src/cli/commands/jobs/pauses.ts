@@ -9,5 +9,5 @@ export function createCommand(): Command {
     read: (client) => client.holds.list(),
     columns: PAUSE_COLUMNS,
     none: "Nothing is paused.",
-  }).alias("holds");
+  });
 }

@@ -9,7 +9,6 @@
  * represents the clients of other schedulers.
  */
 import { AppError } from "../../../base/errors.ts";
-import { hasOlderForm } from "../../../base/sdk-release.ts";
 import {
   REBALANCE_REST_TIMES,
   REBALANCE_TRIES,
@@ -26,7 +25,7 @@ import { SYSTEM_QUEUE } from "../../jobs/domain/new-job.ts";
 import { surplusWorkers } from "../domain/surplus-workers.ts";
 import type { Namesake } from "../../workers/domain/namesakes.ts";
 import { withCodeVersions } from "../../jobs/domain/code-versions.ts";
-import { OLDER_FORM_LABEL, VALUES_LABEL } from "../../jobs/domain/worker-selector.ts";
+import { VALUES_LABEL } from "../../jobs/domain/worker-selector.ts";
 import {
   checkHello,
   remainingLeaseMs,
@@ -227,7 +226,6 @@ export class WorkerEndpoint {
       ...schemas.labels,
       ...templates.labels,
       ...(hello.knowsValues === true && { [VALUES_LABEL]: "true" }),
-      ...(hasOlderForm(hello.sdk) && { [OLDER_FORM_LABEL]: "true" }),
     };
     const registeredServerId = serverId();
     const applicant = applicantOf(scope, hello, sink, {

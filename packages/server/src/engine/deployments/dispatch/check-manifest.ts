@@ -57,12 +57,7 @@ export interface CheckOptions {
 export async function checkManifest(
   handlers: ManifestSections,
   scope: Scope,
-  {
-    declarations: sent,
-    restartGraceMs: _restartGraceMs,
-    stopsIfRefused: _stopsIfRefused,
-    ...head
-  }: SentManifest,
+  { declarations: sent, restartGraceMs: _restartGraceMs, ...head }: SentManifest,
   { isKnown }: CheckOptions = {},
 ): Promise<CheckedManifest> {
   const sections: readonly Section[] = head.origin === "whole" ? SECTIONS : ["task"];
@@ -83,7 +78,7 @@ export async function checkManifest(
     databaseSchema: head.databaseSchema && storable(head.databaseSchema),
     // The manifest has no say in a section that its sender may not change. It also has none in a section that it prunes, if one of those
     // declarations is refused. That matters for schedules: if the new name of a renamed schedule were refused and the old one pruned, it
-    // would not fire at all. A worker that gives up on the refusal stores no manifest anyway (`cannotStart` in register-worker.ts).
+    // would not fire at all. A worker that gives up on the refusal stores no manifest anyway (register-worker.ts).
     parts: sections.filter(
       (section) =>
         mayChange(section) &&

@@ -94,14 +94,16 @@ export async function registerWorker(
       object: name,
       result: code,
     });
-  if (cannotStart(sent, checked)) {
+  // The worker gives up after a refusal. Its other declarations must not apply, however briefly: they would displace those of the workers
+  // that keep running. A worker without a manifest is told of no refusal, and runs.
+  if (hello.manifest !== undefined && checked.refusals.length > 0) {
     await noteRefusals(dependencies, namespaceId, checked);
     return standAside({ refusals: checked.refusals, warnings: [] });
   }
   const hasRunningJobs = hello.held.length > 0;
   if (!hasRunningJobs && hello.connection <= 1)
     await refuseRename(dependencies, namespaceId, checked.outline);
-  const accepted = checked.outline.declarations.filter(({ isRefused }) => !isRefused).map(keyOf);
+  const accepted = checked.outline.declarations.map(keyOf);
   // An old worker that reconnects during a deployment does not show that the new code has been corrected.
   if (hello.manifest !== undefined && hello.connection <= 1)
     await withRetry(db, () => refusalClear(db, namespaceId, accepted));
@@ -155,7 +157,7 @@ export async function registerWorker(
       ...notes.map(noteText),
     ].slice(0, WARNINGS_MAX);
     return {
-      registration: hello.manifest && { refusals: [...checked.refusals, ...failures], warnings },
+      registration: hello.manifest && { refusals: failures, warnings },
       end,
     };
   } catch (error) {
@@ -237,21 +239,6 @@ async function noteRefusals(
     const refusal = { name: keyOf(one), code: DECLARATION_REFUSED, message };
     await withRetry(db, () => refusalNote(db, namespaceId, refusal));
   }
-}
-
-/**
- * Whether the worker will give up on these refusals. One of 0.5 does so only if a subscription, or a workflow that has one, is refused. Its
- * other declarations must then not apply, however briefly: they would displace those of the workers that keep running.
- */
-function cannotStart(sent: SentManifest, { outline, refusals }: CheckedManifest): boolean {
-  if (sent.stopsIfRefused === true) return refusals.length > 0;
-  const subscribed = new Set(
-    outline.declarations.filter(({ kind }) => kind === "subscription").map(({ target }) => target),
-  );
-  return refusals.some(
-    ({ kind, target }) =>
-      kind === "subscription" || (kind === "workflow" && subscribed.has(target)),
-  );
 }
 
 /** Whether a note belongs in this worker's log. A worker that is restricted to some tasks learns only about its own targets. */

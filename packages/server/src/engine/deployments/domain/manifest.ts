@@ -64,8 +64,6 @@ export interface ManifestHead {
 export interface SentManifest extends ManifestHead {
   /** How long it stays in force after its last worker has stopped taking jobs. It does not affect the manifest's identity. */
   readonly restartGraceMs?: number | undefined;
-  /** The worker does not start after any refusal. A worker of 0.5 goes on after that of a schedule or workflow. */
-  readonly stopsIfRefused?: boolean | undefined;
   readonly declarations: readonly SentDeclaration[];
 }
 

@@ -56,7 +56,6 @@ export function notesOf(rollout: ElectionInput, namespace: string): readonly Not
   return [
     ...overlaps(live),
     ...problems(rollout, namespace).filter(({ target }) => live.has(target)),
-    ...refusals(rollout),
     ...leftOver(rollout, live),
     ...replacedByPeers(rollout, live),
     ...overruled(rollout),
@@ -137,21 +136,6 @@ function problems({ inForce }: ElectionInput, namespace: string): readonly Note[
       };
     }),
   );
-}
-
-/** Reports the refused declarations of workers that run without them, as those of 0.5 do. */
-function refusals({ manifests }: ElectionInput): readonly Note[] {
-  const notes = manifests
-    .filter(({ presence }) => presence !== "gone")
-    .flatMap(({ declarations }) => declarations.filter(({ isRefused }) => isRefused))
-    .map((one): Note => ({
-      kind: one.kind,
-      risk: "declaration_refused",
-      subject: keyOf(one),
-      target: one.target,
-      message: `${titleOf(one)} was refused, and its workers run without it. ${one.reason ?? "Their log has the reason."}`,
-    }));
-  return [...new Map(notes.map((note) => [note.subject, note])).values()];
 }
 
 /**

@@ -31,7 +31,6 @@ import { missingTimeText, type TimeNeed, type WorkerTimes } from "../../jobs/dom
 import {
   SCHEMAS_LABEL,
   VALUES_LABEL,
-  OLDER_FORM_LABEL,
   labelsText,
   type Labels,
   TEMPLATES_LABEL,
@@ -415,11 +414,6 @@ function workerShortage(
   }
   if (lane.workerCount === 0 && lane.requires?.[SCHEMAS_LABEL] !== undefined) {
     const message = "The job waits for a worker of the version whose input schema accepts it.";
-    return { kind: "code_version_missing", message, since };
-  }
-  if (lane.workerCount === 0 && lane.requires?.[OLDER_FORM_LABEL] !== undefined) {
-    const message =
-      "The run has begun in the older form of functions, and waits for a worker with the SDK of 0.5 and the old code.";
     return { kind: "code_version_missing", message, since };
   }
   const { codeVersions, labels: others } = splitCodeVersions(lane.requires);

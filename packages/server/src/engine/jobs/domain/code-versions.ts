@@ -43,4 +43,4 @@ export function missingVersionText(version: string): string {
 }
 
 export const MISSING_VERSION_REMEDY =
-  'Start a worker of that version, or use "baton runs move" to go on with another one.';
+  'Start a worker of that version, or use "baton runs move" to go on with another one. If no version fits a run, "baton runs cancel --force" ends it, and lists the steps that it has not undone.';

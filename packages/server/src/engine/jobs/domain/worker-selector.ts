@@ -35,8 +35,11 @@ export const TEMPLATES_LABEL = "baton.templates";
 export const SCHEMAS_LABEL = "baton.schemas";
 /** A hidden label: the worker has a manifest. While its input schema is in force, a call may also have an input that another running version accepts. */
 export const OLDER_INPUTS_LABEL = "baton.older-inputs";
-/** A hidden label of the SDKs of 0.5. Only they can finish the stored runs of the older function form that `durable` cannot continue. */
-export const OLDER_FORM_LABEL = "baton.older-form";
+/**
+ * Release 0.6 gave this label to the workers of 0.5, and made the jobs of some runs require it. No worker has it, so a stored job that
+ * requires it would wait for ever. The requirement is therefore ignored.
+ */
+const OLDER_FORM_LABEL = "baton.older-form";
 /** Hidden labels with the application, the version and the code version of a worker's manifest. */
 export const RELEASE_LABELS = {
   source: "baton.source",
@@ -103,11 +106,16 @@ function parseSelector(text: string): LaneSelector & { readonly schemas?: string
   if (typeof wanted !== "object" || wanted === null) return {};
   return {
     schemas: "schemas" in wanted && typeof wanted.schemas === "string" ? wanted.schemas : undefined,
-    requires: "requires" in wanted ? labelsIn(wanted.requires) : undefined,
+    requires: "requires" in wanted ? requiredIn(wanted.requires) : undefined,
     prefers: "prefers" in wanted ? labelsIn(wanted.prefers) : undefined,
     slots: "slots" in wanted && typeof wanted.slots === "number" ? wanted.slots : undefined,
     ...("share" in wanted && typeof wanted.share === "string" && { share: wanted.share }),
   };
+}
+
+function requiredIn(value: unknown): Labels | undefined {
+  const { [OLDER_FORM_LABEL]: _ignored, ...labels } = labelsIn(value);
+  return Object.keys(labels).length === 0 ? undefined : labels;
 }
 
 function labelsIn(value: unknown): Labels {

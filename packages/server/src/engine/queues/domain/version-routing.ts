@@ -9,7 +9,6 @@ import { splitCodeVersions } from "../../jobs/domain/code-versions.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
 import {
   hasLabels,
-  OLDER_FORM_LABEL,
   RELEASE_LABELS,
   SCHEMAS_LABEL,
   TEMPLATES_LABEL,
@@ -73,7 +72,7 @@ export type RunShares = Labels;
 const RUNS_OF = "runs of ";
 
 /** A job with one of these labels waits for particular code. A route could only contradict that. */
-const CODE_LABELS = [SCHEMAS_LABEL, TEMPLATES_LABEL, OLDER_FORM_LABEL];
+const CODE_LABELS = [SCHEMAS_LABEL, TEMPLATES_LABEL];
 
 /**
  * Draws a job that belongs to no run. A debounced job stays with the current version: each submit of its key would draw again, and a job

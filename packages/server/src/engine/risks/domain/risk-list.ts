@@ -169,16 +169,17 @@ function commandView(
   return { summary: repair.summary, command: shellText(words), words };
 }
 
-/** The findings of `baton doctor`: one for each kind, or one for each subject if the kind has a `check`. Notices are left out. */
+/** The findings of `baton doctor`: one for each kind, or one for each subject if the kind `isItemized`. Notices are left out. */
 export function riskFindings(found: readonly Found[]): readonly Finding[] {
   return byKind(found).flatMap(([kind, all]): Finding[] => {
-    const { what, remedy, check, harm } = RISKS[kind];
+    const { what, remedy, isItemized, harm } = RISKS[kind];
+    const check = `risk: ${kind}`;
     // A failed check is normally an error, which fails `doctor`. But a flood of dead jobs can make their own check time out, and dead jobs
     // are only a warning. So that failure is a warning too.
     const isFlood = kind === "check_failed" && all.every(({ name }) => name === "jobs_dead");
     const severity = severityOf(isFlood ? "jobs_dead" : kind);
     if (severity === "notice") return [];
-    if (check !== undefined)
+    if (isItemized)
       return all.slice(0, GROUPS_MAX).map(({ name, message = name, detail }) => ({
         ...{ severity, check, kind, harm, remedy },
         message: detail === undefined ? message : `${message} ${detail}`,
@@ -190,7 +191,7 @@ export function riskFindings(found: readonly Found[]): readonly Finding[] {
       );
     const more = all.length > EXAMPLES_MAX ? `, and ${countOf(all.slice(EXAMPLES_MAX))} more` : "";
     const message = `${what}: ${examples.join(", ")}${more}.`;
-    return [{ severity, check: `risk: ${kind}`, kind, harm, message, remedy }];
+    return [{ severity, check, kind, harm, message, remedy }];
   });
 }
 

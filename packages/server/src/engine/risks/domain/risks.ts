@@ -44,11 +44,8 @@ interface RiskRule {
   readonly severity?: "error" | "notice";
   /** Healthy deployments cause it too, so it raises no alert. */
   readonly isRoutine?: true;
-  /**
-   * The name that earlier releases gave to this kind's findings in `doctor`. Such a kind has one finding for each subject.
-   * @default one finding `risk: <kind>` for all subjects
-   */
-  readonly check?: string;
+  /** `doctor` has one finding for each subject, with its message. Other kinds have one finding for all subjects. */
+  readonly isItemized?: true;
 }
 
 const OF_TASKS = { needs: ["jobs:read"], isOfTasks: true } as const;
@@ -82,7 +79,7 @@ const RULES = {
     remedy: "Run that as the outbox's owner, or start a relay with another role.",
     needs: ["servers:read"],
     blocks: "All work that transactions have written",
-    check: "outbox",
+    isItemized: true,
   },
   outbox_outdated: {
     harm: "effects",
@@ -90,7 +87,7 @@ const RULES = {
     remedy:
       "Upgrade the SDKs that write to the outbox. Then install it again as its owner, or apply Django's migrations.",
     needs: ["servers:read"],
-    check: "outbox",
+    isItemized: true,
   },
   outbox_set_aside: {
     harm: "stalled",
@@ -336,6 +333,14 @@ const RULES = {
     needs: ["runs:read"],
     blocks: "These runs",
   },
+  runs_of_older_form: {
+    harm: "stalled",
+    what: "Runs have begun in the older form of functions, and durable cannot continue them",
+    remedy:
+      "If the reason names a fault of the code, correct it, and the run continues by itself. Otherwise cancel the run by force, which runs no compensation and no finally block. Its steps with a compensation are then listed as unresolved. Undo or complete the run's work by hand, and dismiss those steps.",
+    needs: ["runs:read"],
+    blocks: "These runs",
+  },
   step_unresolved: {
     harm: "effects",
     what: "Steps are unresolved, so their effects may remain",
@@ -349,7 +354,7 @@ const RULES = {
     remedy: MISSING_VERSION_REMEDY,
     needs: ["runs:read"],
     blocks: "These runs",
-    check: "code versions",
+    isItemized: true,
   },
   worker_missing: {
     harm: "stalled",
@@ -357,7 +362,7 @@ const RULES = {
     remedy: "Start a worker with this task and queue, or cancel the jobs.",
     ...OF_TASKS,
     blocks: "These jobs, and their runs",
-    check: "workers",
+    isItemized: true,
   },
   queue_behind: {
     harm: "stalled",
@@ -502,7 +507,7 @@ const RULES = {
     remedy:
       'If the function has moved, finish the deployment. Otherwise give one another name, with name="...".',
     needs: ["workers:read"],
-    check: "task names",
+    isItemized: true,
   },
   polled_before_restore: {
     harm: "effects",
@@ -511,7 +516,7 @@ const RULES = {
       "If the worker has finished the task, report its result again. To run the task again now, report it as FAILED.",
     needs: ["jobs:read"],
     blocks: "These jobs, until their timeouts",
-    check: "restore",
+    isItemized: true,
   },
   value_lost: {
     harm: "effects",
@@ -521,7 +526,7 @@ const RULES = {
     needs: ["jobs:read"],
     blocks: "The jobs and runs that refer to them",
     severity: "error",
-    check: "values",
+    isItemized: true,
   },
   item_set_aside: {
     harm: "stalled",
@@ -531,7 +536,7 @@ const RULES = {
     needs: ["jobs:read"],
     blocks: "These items",
     severity: "error",
-    check: "quarantine",
+    isItemized: true,
   },
   item_given_up: {
     harm: "failures",
@@ -539,7 +544,7 @@ const RULES = {
     remedy:
       "Fix the reason, then retry or resend the item if you still need it. `baton doctor` lists the items.",
     needs: ["jobs:read"],
-    check: "quarantine",
+    isItemized: true,
   },
   loop_stalled: {
     harm: "stalled",
@@ -549,7 +554,7 @@ const RULES = {
     needs: ["servers:read"],
     blocks: "The work of these loops",
     severity: "error",
-    check: "loops",
+    isItemized: true,
   },
   loop_failing: {
     harm: "failures",
@@ -557,7 +562,7 @@ const RULES = {
     remedy:
       "Fix the cause; the loop retries by itself. The server's log has the details, with the field `loop`.",
     needs: ["servers:read"],
-    check: "loops",
+    isItemized: true,
   },
   check_failed: {
     harm: "stalled",

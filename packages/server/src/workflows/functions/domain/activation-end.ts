@@ -17,6 +17,7 @@ import { abort, beginAgain, cancel, close, endAgain, fail, stop, stopAgain } fro
 import type { FunctionDraft } from "./function-draft.ts";
 import { waitsOf, type Activation } from "./function-state.ts";
 import { FAILURE, TOO_LARGE } from "./history.ts";
+import { withoutOldAdvice } from "./older-form.ts";
 import { moveChecked } from "./pins.ts";
 
 /**
@@ -69,7 +70,7 @@ export function activationEnded(run: FunctionDraft, job: Activation, ended: Ende
 /** Keeps what the worker says about an undo, so that the step's entry can show it if no compensation has begun. */
 function noteUndoProblem({ own }: FunctionDraft, problem: unknown): void {
   if (own.undoing !== undefined && typeof problem === "string")
-    own.lastUndo = { step: own.undoing, problem: shortened(problem) };
+    own.lastUndo = { step: own.undoing, problem: shortened(withoutOldAdvice(problem)) };
 }
 
 /**
@@ -185,7 +186,12 @@ function returned(run: FunctionDraft, given: unknown): void {
   } else if (kind === "mismatch" && typeof value === "string") {
     // A stopped run pauses too, so that its compensations are not lost to a bad deployment.
     own.isStopPaused = state.ending !== undefined || undefined;
-    run.pause = pauseFor(run, value, result["accept"], own.isStopPaused ? `${STOP_PAUSED} ` : "");
+    run.pause = pauseFor(
+      run,
+      withoutOldAdvice(value),
+      result["accept"],
+      own.isStopPaused ? `${STOP_PAUSED} ` : "",
+    );
     return planProbe(run);
   } else if (state.ending !== undefined) {
     if (kind === "stopped") own.hasCleanedUp = true;

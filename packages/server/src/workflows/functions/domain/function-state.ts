@@ -35,7 +35,7 @@ export interface FunctionState {
   seenRevision: number;
   /** At `seenRevision`, steps had failed, and the code had received each failure and gone on. */
   hasCaught?: true | undefined;
-  /** A wait after a caught failure frees no ordered key. Workers of 0.5 say so only under their `/v2` imports. */
+  /** A wait after a caught failure frees no ordered key. Absent in a run that has waited since release 0.5 without its `/v2` imports. */
   keepsKeys?: true | undefined;
   /** The open waits, by step address (see `packStep`). */
   waits: Record<number, Wait>;
@@ -82,7 +82,7 @@ export interface FunctionState {
   probe?: { readonly dueMs: number; readonly intervalMs: number } | undefined;
   /** The run follows the rules of `durable`. Absent in a stored run of the older form, until a worker has adopted it. */
   isDurable?: boolean | undefined;
-  /** `durable` has refused this stored run of the older form, so its jobs go to a worker of 0.5 whenever one is connected. */
+  /** `durable` has refused this stored run of the older form, and has not adopted it since. */
   needsOlderForm?: true | undefined;
   /** The run was stopped, and is nevertheless paused, because it waits for code that can clean up. */
   isStopPaused?: boolean | undefined;

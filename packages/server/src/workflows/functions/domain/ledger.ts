@@ -34,6 +34,7 @@ import {
   type RecordedStep,
   type StepRecord,
 } from "./history.ts";
+import { canReplay } from "./older-form.ts";
 import { returnSignals } from "./signals.ts";
 import { accountForMessages } from "./unread-messages.ts";
 
@@ -180,6 +181,7 @@ function unresolvedIn(
 ): UnresolvedStep[] {
   const { hasCleanedUp, lastUndo } = run.own;
   const keptAhead: ReadonlySet<StepRecord> = stepsKeptAhead(steps);
+  const isReplayable = isDurable || canReplay(run.own, steps);
   const all = unresolvedSteps<StepRecord>(steps, resetsOf(records), isKept);
   return all.map(({ step, reason, undo, recovery }) => {
     const { name, state, round } = step;
@@ -206,7 +208,7 @@ function unresolvedIn(
         step.isIdempotent === undefined
           ? adviceForUndeclared(step, { undo, recovery, isKept })
           : adviceFor(step, { undo, recovery, isKept }),
-      canUndo: isReachable && !(mustNotRun && isDurable),
+      canUndo: isReplayable && isReachable && !(mustNotRun && isDurable),
     };
   });
 }

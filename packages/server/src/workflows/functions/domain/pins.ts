@@ -11,10 +11,10 @@ import { cutText, storableText } from "../../../base/cut-text.ts";
 import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { withCodeVersions } from "../../../engine/jobs/domain/code-versions.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
-import { OLDER_FORM_LABEL } from "../../../engine/jobs/domain/worker-selector.ts";
 import type { Ended } from "../../runs/domain/decision.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import type { Move } from "./function-state.ts";
+import { withoutOldAdvice } from "./older-form.ts";
 
 /** The deadline of a check. The run does nothing else meanwhile. It is below the default timeout of a client's call. */
 export const CHECK_MS_MAX = 20_000;
@@ -76,18 +76,6 @@ export function routeJob({ own, jobs }: FunctionDraft, workflow: string): void {
   jobs[index] = { ...started, job: spec };
 }
 
-/**
- * Sends the function's job of this decision to the workers of 0.5. If any worker could take it, the probes of a paused run could go to the
- * one that fits, and each job after them to one that pauses the run again.
- */
-export function routeToOlderForm({ own, jobs }: FunctionDraft): void {
-  const index = jobs.findIndex(({ id }) => id === own.job?.id);
-  const started = jobs[index];
-  if (started === undefined) return;
-  const requires = { ...started.job.requires, [OLDER_FORM_LABEL]: "true" };
-  jobs[index] = { ...started, job: { ...started.job, requires } };
-}
-
 /** Takes the end of the job that has checked a move. */
 export function moveChecked(run: FunctionDraft, move: Move, ended: Ended): void {
   const refusal = refusalOf(move, ended);
@@ -109,6 +97,6 @@ function refusalOf({ to }: Move, { state, result, error }: Ended): string | unde
   const { kind, value } = isJsonObject(answer) ? answer : {};
   if (kind === "fits") return undefined;
   if (kind === "mismatch" && typeof value === "string")
-    return `The code version ${version} does not fit. ${value}`;
+    return `The code version ${version} does not fit. ${withoutOldAdvice(value)}`;
   return `No worker of the code version ${version} has completed the check: ${error?.code ?? "invalid_result"}. It needs a free slot, and the labels that the run requires.`;
 }

@@ -36,6 +36,7 @@ import {
   TOO_LARGE,
   type RecordedStep,
 } from "./history.ts";
+import { canReplay } from "./older-form.ts";
 import { RepairPlan, type RepairRequest } from "./repair-plan.ts";
 import { reset, resetSteps } from "./reset-steps.ts";
 import { hasForwardedMessage } from "./signals.ts";
@@ -144,8 +145,7 @@ export function resolve(
     );
   if (own.undoing !== undefined)
     throw new RefusedChange(`The run is undoing ${own.undoing}. Wait for its end.`);
-  if (action === "undo" && !listed.canUndo)
-    throw new RefusedChange(whyNoUndo(listed, facts.steps.get(name)));
+  if (action === "undo" && !listed.canUndo) throw new RefusedChange(whyNoUndo(run, listed));
   if (action === "undo") requireRepeatable(facts.steps.get(compensationOf(name)));
   for (const step of facts.steps.values())
     // A compensation that had finished gets a new key, because its service would answer the old key without acting again.
@@ -177,9 +177,12 @@ export function resolve(
   if (state.isClosed === true) endAgain(run);
 }
 
-function whyNoUndo({ step: name, reason }: UnresolvedStep, step: RecordedStep | undefined): string {
+function whyNoUndo({ own, facts }: FunctionDraft, { step: name, reason }: UnresolvedStep): string {
+  const step = facts.steps.get(name);
   if (reason === "not_run")
     return `Step ${name} has not run. Do its work by hand if it is needed, and dismiss it.`;
+  if (step !== undefined && !canReplay(own, facts.steps))
+    return `The run has begun in the older form of functions, so no worker can undo ${name}. Undo it by hand, and dismiss it with --answer reversed.`;
   if (step?.state === "succeeded")
     return `The retry ended before it came back to ${name}, so the code cannot reach that step's compensation. Retry the run again, or undo the step by hand and dismiss it with --answer reversed.`;
   return step?.isIdempotent === false

@@ -12,8 +12,6 @@ import { BatchColumns, nameFor } from "../../../db/batch-columns.ts";
 import { ms } from "../../../db/clock.ts";
 import type { Db } from "../../../db/db.ts";
 import { readableJson, sql, type Statement } from "../../../db/sql.ts";
-import { FUNCTION_TASK_PREFIX } from "../../../engine/jobs/domain/job.ts";
-import { OLDER_FORM_LABEL } from "../../../engine/jobs/domain/worker-selector.ts";
 import { PAUSED_BY_BATON } from "../../../engine/pauses/domain/pause.ts";
 import type { Checkpoint } from "../domain/checkpoint.ts";
 import {
@@ -443,18 +441,4 @@ export async function recordedApprovals(db: Db, runId: string): Promise<readonly
      cross join lateral (select head from baton.function_record where run_id = below.id offset 0) as record
      where strpos(head, '"approvers":') > 0`);
   return rows.map(({ head }) => head);
-}
-
-/** Whether a worker of this function is connected that can run the older form. */
-export async function hasOlderFormWorker(
-  db: Db,
-  namespaceId: number,
-  workflow: string,
-): Promise<boolean> {
-  const rows = await db.query(sql`
-    select from baton.worker
-     where namespace_id = ${namespaceId} and gone_at is null and detached_at is null and not is_draining
-       and ${FUNCTION_TASK_PREFIX + workflow} = any(tasks) and labels ->> ${OLDER_FORM_LABEL}::text is not null
-     limit 1`);
-  return rows.length > 0;
 }

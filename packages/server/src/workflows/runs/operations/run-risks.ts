@@ -115,14 +115,20 @@ const MISSING_VERSIONS: RiskSource = {
 };
 
 const PAUSED: RiskSource = {
-  kinds: ["runs_paused"],
+  kinds: ["runs_paused", "runs_of_older_form"],
   explains: ["run"],
   find: async (db, query) =>
-    (await runsPausedByServer(db, query)).map((row) => ({
-      kind: "runs_paused",
-      ...row,
-      name: row.runId,
-    })),
+    (await runsPausedByServer(db, query)).map(({ isOlderForm, ...row }): Found => {
+      const run = { ...row, name: row.runId };
+      if (!isOlderForm) return { kind: "runs_paused", ...run };
+      const cancel = {
+        summary: "End it without its compensations, and list the steps that they would undo",
+        name: "runs cancel",
+        operands: [row.runId],
+        flags: { force: true },
+      };
+      return { kind: "runs_of_older_form", ...run, repairs: [cancel] };
+    }),
 };
 
 const FAILED = rowSource("runs_failed", runsFailed, (row) => ({

@@ -54,12 +54,17 @@ export function runsDeadlocked(db: Db, query: RiskQuery): Promise<readonly RiskR
    group by namespace_id, run_id`);
 }
 
+/** `isOlderForm`: a function has paused because `durable` cannot continue its history. */
 export function runsPausedByServer(
   db: Db,
   query: RiskQuery,
-): Promise<readonly RiskRow<"runId" | "workflow" | "detail">[]> {
+): Promise<
+  readonly (RiskRow<"runId" | "workflow" | "detail"> & { readonly isOlderForm: boolean })[]
+> {
+  // The state is searched as text, because PostgreSQL's JSON operators fail on a `\u0000` anywhere in it.
   return db.query(sql`
-    select ${namespaceName}, id as "runId", workflow, paused_at as since, coalesce(pause_reason, '') as detail
+    select ${namespaceName}, id as "runId", workflow, paused_at as since, coalesce(pause_reason, '') as detail,
+           strpos(state::text, '"needsOlderForm":true') > 0 as "isOlderForm"
       from baton.run
      where paused_at is not null and paused_by = 'baton' and ${isAsked(query)} and ${isAskedWork(query, sql`id`)}
      limit ${FOUND_MAX}`);

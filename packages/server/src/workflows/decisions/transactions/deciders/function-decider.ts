@@ -25,17 +25,11 @@ import { FunctionDraft, type FunctionFacts } from "../../../functions/domain/fun
 import { WAITS_MAX } from "../../../functions/domain/function-state.ts";
 import { resetsOf, stepsOf } from "../../../functions/domain/history.ts";
 import { listUnresolved } from "../../../functions/domain/ledger.ts";
-import {
-  routeJob,
-  routeToOlderForm,
-  startCheck,
-  updatePin,
-} from "../../../functions/domain/pins.ts";
+import { routeJob, startCheck, updatePin } from "../../../functions/domain/pins.ts";
 import { wakeLimitedSteps } from "../../../functions/domain/waits.ts";
 import { endOwnPause, pauseItself } from "../own-pause.ts";
 import { breakOff, copyState, readState } from "../../../runs/domain/run-state.ts";
 import {
-  hasOlderFormWorker,
   isSameDeployment,
   recordInsert,
   recordListForDecider,
@@ -111,12 +105,6 @@ export const FUNCTION_DECIDER: Decider = {
       if (mustCheck) startCheck(run, () => activate(run, input, generation));
       else activate(run, input, generation);
       routeJob(run, row.workflow);
-      if (
-        run.own.needsOlderForm &&
-        !mustCheck &&
-        (await hasOlderFormWorker(tx, row.namespace_id, row.workflow))
-      )
-        routeToOlderForm(run);
     }
     // The run ends, and may leave effects that are neither kept nor undone. Only the history shows them.
     if (run.closing !== undefined)
