@@ -173,18 +173,22 @@ const CASES: Readonly<Record<string, ExecutionCase>> = {
 };
 
 export async function leaveExecutions(site: Site): Promise<readonly Work[]> {
-  await api(site, "metadata/workflow", { name: "CHILD", version: 1, tasks: PAIR });
+  await site.left("CHILD", () =>
+    api(site, "metadata/workflow", { name: "CHILD", version: 1, tasks: PAIR }),
+  );
   return leaveAll(site, CASES);
 }
 
 /** Tasks that the server runs itself; their queue must be paused. @param uri answers `{"answer":42}` */
 export async function leaveSystemExecutions(site: Site, uri: string): Promise<readonly Work[]> {
   const result = ["${main.output.result}", 2] as const;
-  await api(site, "event", {
-    ...{ name: "handler", event: "conductor:EVENT:main", active: true },
-    actions: [
-      { action: "start_workflow", start_workflow: { name: "CHILD", input: { of: "${of}" } } },
-    ],
+  await site.left("handler", async () => {
+    await api(site, "event", {
+      ...{ name: "handler", event: "conductor:EVENT:main", active: true },
+      actions: [
+        { action: "start_workflow", start_workflow: { name: "CHILD", input: { of: "${of}" } } },
+      ],
+    });
   });
   return leaveAll(site, {
     HTTP: {
@@ -222,27 +226,30 @@ async function leaveExecution(site: Site, name: string, one: ExecutionCase): Pro
     calls: [earlier, later] = [[], []],
     output: [template, value],
   } = one;
-  await api(site, "metadata/workflow", {
-    ...{ name, version: 1, tasks: [call("before", "before"), ...one.tasks] },
-    outputParameters: { before: "${before.output.value}", value: template },
-  });
-  const id = await api(site, `workflow/${name}`, { of: name });
-  const get = async (): Promise<Execution> => {
+  const read = async (id: string): Promise<Execution> => {
     const execution: Execution = JSON.parse(await api(site, `workflow/${id}`));
     return execution;
   };
-  await eventually(`the execution ${name} to halt`, async () => {
-    if (site.calls(name).length <= earlier.length) return false;
-    return (await get()).tasks.some(
-      ({ referenceTaskName, status }) =>
-        /^(main|first|join)$/.test(referenceTaskName) && /SCHEDULED|IN_PROGRESS/.test(status),
-    );
+  const before = await site.left(`execution ${name}`, async () => {
+    await api(site, "metadata/workflow", {
+      ...{ name, version: 1, tasks: [call("before", "before"), ...one.tasks] },
+      outputParameters: { before: "${before.output.value}", value: template },
+    });
+    const id = await api(site, `workflow/${name}`, { of: name });
+    await eventually(`the execution ${name} to halt`, async () => {
+      if (site.calls(name).length <= earlier.length) return false;
+      return (await read(id)).tasks.some(
+        ({ referenceTaskName, status }) =>
+          /^(main|first|join)$/.test(referenceTaskName) && /SCHEDULED|IN_PROGRESS/.test(status),
+      );
+    });
+    await one.halt?.(site);
+    return read(id);
   });
-  await one.halt?.(site);
-  const before = await get();
+  const get = (): Promise<Execution> => read(before.workflowId);
   return {
     name: `a Conductor execution halted in ${name}`,
-    read: async () => [knownFields(await get(), before), site.calls(name)],
+    read: async () => [await get(), site.calls(name)],
     finish: async () => {
       const calls = ["before", ...earlier, ...later];
       await one.resume?.(site, before);
@@ -259,15 +266,6 @@ async function leaveExecution(site: Site, name: string, one: ExecutionCase): Pro
       assert.deepEqual(site.calls(name), calls);
     },
   };
-}
-
-/** Leaves out fields that were added since the release, as its SDK does. */
-function knownFields(value: unknown, known: unknown): unknown {
-  if (!(value instanceof Object && known instanceof Object)) return value;
-  const names = Object.keys(Array.isArray(value) ? value : known);
-  return Object.fromEntries(
-    names.map((name) => [name, knownFields(Reflect.get(value, name), Reflect.get(known, name))]),
-  );
 }
 
 function poll(site: Site, type: string): Promise<void> {

@@ -156,12 +156,14 @@ function casesOf(uri: string): Readonly<Record<string, TwinCase>> {
 }
 
 export async function leaveTranslatedExecutions(site: Site): Promise<readonly Work[]> {
-  const tell = typed("EVENT", "paid", { id: "${workflow.input.id}" }, { sink: "conductor" });
-  await api(site, "metadata/workflow", { name: "tell", tasks: [tell] });
-  const task = { workflowId: "${id}", taskRefName: "halt", output: { paid: true } };
-  await api(site, "event", {
-    ...{ name: "told", event: "conductor:tell:paid", active: true },
-    actions: [{ action: "complete_task", complete_task: task }],
+  await site.left("tell", async () => {
+    const tell = typed("EVENT", "paid", { id: "${workflow.input.id}" }, { sink: "conductor" });
+    await api(site, "metadata/workflow", { name: "tell", tasks: [tell] });
+    const task = { workflowId: "${id}", taskRefName: "halt", output: { paid: true } };
+    await api(site, "event", {
+      ...{ name: "told", event: "conductor:tell:paid", active: true },
+      actions: [{ action: "complete_task", complete_task: task }],
+    });
   });
   const leave = await finishFirstTwins(site, casesOf(await anEchoServer(site)));
   return leave();

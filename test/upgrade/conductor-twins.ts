@@ -1,11 +1,9 @@
 /** Runs each case twice. The release finishes one execution, and leaves its twin to today's server, which must give the same. */
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import { createServer } from "node:http";
 import { text as readText } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { ADMIN_KEY, eventually, type Site, type Work } from "./upgrade.ts";
+import { ADMIN_KEY, eventually, listen, type Site, type Work } from "./upgrade.ts";
 
 export interface TwinCase {
   /** The upgrade comes while the one with the reference `halt` is open, here or in a child. `$CASE` is the name of the case. */
@@ -64,7 +62,6 @@ async function finishFirst(site: Site, title: string, one: TwinCase): Promise<()
   const named = (value: object): object =>
     JSON.parse(JSON.stringify(value).replaceAll("$CASE", name));
   const definitions = named([...(one.children ?? []), { name, tasks: one.tasks, ...one.more }]);
-  await api(site, "metadata/taskdefs", named(one.taskDefs ?? []));
   const register = async (): Promise<void> => {
     const bulk = JSON.parse(await api(site, "metadata/workflow", definitions, "PUT"));
     assert.deepEqual(bulk.bulkErrorResults, {});
@@ -89,12 +86,17 @@ async function finishFirst(site: Site, title: string, one: TwinCase): Promise<()
     return JSON.parse(text.replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, "<id>"));
   };
 
-  await register();
-  const first = await start();
-  const expected = await finish(first, (one.before ?? one.after) && (await halt(first)));
+  const expected = await site.left(`first ${name}`, async () => {
+    await api(site, "metadata/taskdefs", named(one.taskDefs ?? []));
+    await register();
+    const first = await start();
+    return finish(first, (one.before ?? one.after) && (await halt(first)));
+  });
   return async () => {
-    const id = await start();
-    const task = await halt(id);
+    const { id, task } = await site.left(name, async () => {
+      const started = await start();
+      return { id: started, task: await halt(started) };
+    });
     return {
       name: `a Conductor execution with ${title}`,
       read: async () => {
@@ -182,8 +184,8 @@ export async function api(
 }
 
 /** Answers with what it was sent; at `/slow` after more than a `readTimeOut` of 1 ms. @returns its URL */
-export async function anEchoServer({ stage }: Site): Promise<string> {
-  const server = createServer((request, response) => {
+export function anEchoServer(site: Site): Promise<string> {
+  return listen(site, 1, (request, response) => {
     const { method, url, headersDistinct: headers } = request;
     void Promise.all([readText(request), sleep(url === "/slow" ? 1_500 : 0)]).then(([body]) => {
       response.sendDate = false;
@@ -192,9 +194,4 @@ export async function anEchoServer({ stage }: Site): Promise<string> {
       );
     });
   });
-  stage.after(() => server.close());
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const address = server.address();
-  assert(address instanceof Object);
-  return `http://127.0.0.1:${address.port}/`;
 }

@@ -4,7 +4,7 @@ import { it, type TestContext } from "node:test";
 
 import { aPool } from "../../packages/server/test/a-pool.ts";
 import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
-import { missingHistory, type ReleaseCommit } from "../../scripts/revisions.ts";
+import { LAST_RELEASE, missingHistory, type ReleaseCommit } from "../../scripts/revisions.ts";
 import { aStage } from "../stage.ts";
 import { beginStories, embed } from "./play-stories.ts";
 import { releaseTree } from "./release-tree.ts";
@@ -16,7 +16,7 @@ const ECHO = {
   output: ["${input}", "${said.output}"],
 };
 
-for (const commit of ["5405dd86", "60945079", "1a088bc9"] as const) {
+for (const commit of ["5405dd86", "60945079", "1a088bc9", LAST_RELEASE.commit] as const) {
   const skip = await missingHistory(TODAY, commit);
   it(`an upgrade of an embedded server from ${commit}`, { skip }, (t) => upgrade(t, commit));
 }
@@ -45,11 +45,19 @@ async function upgrade(t: TestContext, commit: ReleaseCommit): Promise<void> {
   const expected = await finishTwins(old, tree);
   const finish = await begin("open");
   // A rolling deployment starts the new replica first. With one seat, that replica would forward to the old one.
-  for (const serversMax of [2, 1])
-    await assert.rejects(embed(stage, TODAY, databaseUrl(connection), serversMax), {
-      code: "schema_too_old",
-      message: /embeds Baton, stop all its replicas/,
-    });
+  for (const serversMax of [2, 1]) {
+    const beside = embed(stage, TODAY, databaseUrl(connection), serversMax);
+    if (commit === LAST_RELEASE.commit) {
+      const replica = await beside;
+      const run = await replica.runs.start("echo", serversMax);
+      await old.runs.signal(run.id, { name: "say", payload: "old" });
+      assert.deepEqual(await run.result(WAIT), [serversMax, "old"]);
+      await replica.stop();
+    } else {
+      const message = /embeds Baton, stop all its replicas/;
+      await assert.rejects(beside, { code: "schema_too_old", message });
+    }
+  }
   await old.stop();
   await tx.query("commit");
 

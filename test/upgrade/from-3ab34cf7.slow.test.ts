@@ -1,12 +1,5 @@
 import { it } from "node:test";
 
-import { missingHistory } from "../../scripts/revisions.ts";
-import { testEveryKind } from "./every-kind.ts";
-import { TODAY } from "./release.ts";
-import { testRelease } from "./upgrade.ts";
+import { testUpgrade } from "./open-dump.ts";
 
-const commit = "3ab34cf7";
-const skip = await missingHistory(TODAY, commit);
-
-it(`an upgrade from ${commit}`, { skip }, (t) => testEveryKind(t, commit));
-it(`the release ${commit}`, { skip }, (t) => testRelease(t, commit));
+it("an upgrade from 3ab34cf7", (t) => testUpgrade(t, "3ab34cf7"));

@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 
 import type { Run } from "@baton/sdk";
 
+import { isAtLeast } from "../../scripts/revisions.ts";
+import { endByHand } from "./end-by-hand.ts";
 import { WAIT } from "./release.ts";
 import { eventually, outcomeOf, retryOldRun, type Site, type Work } from "./upgrade.ts";
 
@@ -14,6 +16,8 @@ interface FunctionCase {
   readonly halt?: (site: Site, id: string) => Promise<unknown>;
   readonly resume?: (site: Site, id: string) => Promise<unknown>;
   readonly end: object;
+  /** If `durable` cannot continue it in the older form: the calls after the upgrade, and the steps that are left to undo by hand. */
+  readonly byHand?: { readonly calls: readonly unknown[]; readonly unresolved: readonly string[] };
 }
 
 const HALT = { value: "halt" };
@@ -68,16 +72,22 @@ const CASES: Readonly<Record<string, FunctionCase>> = {
     halt: ({ client }, id) => client.runs.pause(id, "upgrade"),
     resume: ({ client }, id) => client.runs.resume(id),
   },
-  compensation: { calls: [["reserve", "charge", "halt"], ["release"]], end: { state: "failed" } },
+  compensation: {
+    calls: [["reserve", "charge", "halt"], ["release"]],
+    end: { state: "failed" },
+    byHand: { calls: [], unresolved: ["reserve"] },
+  },
   "compensating-call": {
     calls: [["reserve", "charge", "halt"], ["release"]],
     end: { state: "failed" },
+    byHand: { calls: [], unresolved: ["reserve"] },
   },
   "failed-compensation": {
     calls: [["charge", "fatal"], ["fatal"]],
     isHalted: hasFailed,
     resume: retryOldRun,
     end: { state: "failed" },
+    byHand: { calls: [], unresolved: ["charge"] },
   },
   "later-cancel": {
     calls: [["charge"], ["refund"]],
@@ -95,14 +105,17 @@ const CASES: Readonly<Record<string, FunctionCase>> = {
       );
     },
     end: { state: "cancelled" },
+    byHand: { calls: ["halt"], unresolved: ["charge"] },
   },
 };
 
 export async function leaveFunctionRuns(site: Site): Promise<readonly Work[]> {
   // A worker registers its workflows one by one.
   const names = [...Object.keys(CASES), "child"].map((name) => `function-${name}`);
-  for (const name of [...names, "graph-child"])
-    await eventually(name, () => site.client.workflows.get(name).then(Boolean, () => false));
+  await site.left("functions", async () => {
+    for (const name of [...names, "graph-child"])
+      await eventually(name, () => site.client.workflows.get(name).then(Boolean, () => false));
+  });
   return Promise.all(
     Object.entries(CASES).map(([name, one]) => leaveRun(site, `function-${name}`, one)),
   );
@@ -112,16 +125,22 @@ async function leaveRun(site: Site, name: string, one: FunctionCase): Promise<Wo
   const { runs } = site.client;
   const [earlier, later] = one.calls;
   const start = () => runs.start(name, name, { idempotencyKey: name });
-  const { id } = await start();
-  await eventually(
-    `the run ${name} to halt`,
-    async () =>
-      site.calls(name).length > earlier.length && (one.isHalted?.(await runs.get(id)) ?? true),
-  );
-  await one.halt?.(site, id);
+  const id = await site.left(name, async () => {
+    const run = await start();
+    await eventually(
+      `the run ${name} to halt`,
+      async () =>
+        site.calls(name).length > earlier.length &&
+        (one.isHalted?.(await runs.get(run.id)) ?? true),
+    );
+    await one.halt?.(site, run.id);
+    return run.id;
+  });
   const effects = () => site.release.calls().filter(({ of }) => of === name);
+  const byHand = site.isUpgraded && !isAtLeast(site.commit, "5405dd86") ? one.byHand : undefined;
   return {
     name: `a run halted in ${name}`,
+    isEndedByHand: byHand !== undefined,
     read: async () => {
       const { state, pause, steps } = await runs.get(id);
       const ended = steps.filter((step) => step.name === "before");
@@ -129,10 +148,11 @@ async function leaveRun(site: Site, name: string, one: FunctionCase): Promise<Wo
     },
     finish: async () => {
       await one.resume?.(site, id);
+      if (byHand !== undefined) assert.deepEqual(await endByHand(site, id), byHand.unresolved);
       const run = await runs.wait(id, WAIT);
-      assert.partialDeepStrictEqual(run, one.end);
+      if (byHand === undefined) assert.partialDeepStrictEqual(run, one.end);
       const values = effects().map(({ value }) => value);
-      assert.deepEqual(values, ["before", ...earlier, ...later]);
+      assert.deepEqual(values, ["before", ...earlier, ...(byHand?.calls ?? later)]);
       assert.equal((await start()).id, id, "its idempotency key holds");
       // The keys of a child have its id.
       const keys = effects().map(({ key }) => (key?.includes(id) === true ? key : undefined));

@@ -118,10 +118,4 @@ const halting = Object.entries(MAINS).map(([name, main]) =>
   }),
 );
 
-/** The histories of the older form that `durable` cannot continue, and that need a worker of 0.5. */
-const OTHERS = /-(compensation|compensating-call|failed-compensation|cancel-in-finally)$/;
-const wanted = process.env["BATON_TEST_FUNCTIONS"];
-
-export default [child, graph, continued, ...halting].filter(
-  ({ name }) => wanted === "all" || OTHERS.test(name) === (wanted === "others"),
-);
+export default [child, graph, continued, ...halting];

@@ -3,37 +3,41 @@ import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
 
 import { aPool } from "../../packages/server/test/a-pool.ts";
-import { anEmptyDatabaseConnection } from "../../packages/server/test/database.ts";
 import { readJob } from "./jobs.ts";
 import { call } from "./native-runs.ts";
 import { WAIT } from "./release.ts";
 import { ADMIN_KEY, eventually, LATER_MS, type Site, type Work } from "./upgrade.ts";
 
 export async function leaveIntake(site: Site): Promise<readonly Work[]> {
-  await site.client.workflows.put({ name: "taken", steps: { only: call("run") } });
+  await site.left("taken", () =>
+    site.client.workflows.put({ name: "taken", steps: { only: call("run") } }),
+  );
   return Promise.all(
     [leaveOutbox, leaveWebhooks, leaveDebounced, leavePlugin].map((leave) => leave(site)),
   );
 }
 
-async function leaveOutbox({ stage, sdk, server, client, calls }: Site): Promise<Work> {
-  const pool = aPool(stage, await anEmptyDatabaseConnection(stage));
-  const outbox = sdk().createOutbox(pool);
-  await outbox.install();
-  const tx = await pool.connect();
-  await tx.query("begin");
-  await client.enqueue("step", { of: "outbox", value: "job" }, { tx });
-  await client.runs.start("taken", "outbox", { tx });
-  await tx.query(`select baton_outbox.enqueue('job', 'step', '{"of":"outbox","value":"sql"}')`);
-  await tx.query("commit");
-  tx.release();
+async function leaveOutbox(site: Site): Promise<Work> {
+  const { stage, release, server, client, calls, left } = site;
+  const pool = aPool(stage, await site.database("outbox"));
+  const outbox = release.sdk.createOutbox(pool);
+  await left("outbox", async () => {
+    await outbox.install();
+    const tx = await pool.connect();
+    await tx.query("begin");
+    await client.enqueue("step", { of: "outbox", value: "job" }, { tx });
+    await client.runs.start("taken", "outbox", { tx });
+    await tx.query(`select baton_outbox.enqueue('job', 'step', '{"of":"outbox","value":"sql"}')`);
+    await tx.query("commit");
+    tx.release();
+  });
   return {
     name: "outbox entries",
     read: () => outbox.list(),
     finish: async () => {
       const stop = new AbortController();
       const options = { address: server.address, apiKey: ADMIN_KEY, signal: stop.signal };
-      const relay = sdk().createOutbox(pool).relay(options);
+      const relay = outbox.relay(options);
       await eventually("an empty outbox", async () => (await outbox.list()).length === 0);
       stop.abort();
       await relay;
@@ -44,20 +48,8 @@ async function leaveOutbox({ stage, sdk, server, client, calls }: Site): Promise
   };
 }
 
-async function leaveWebhooks({ client, server, calls }: Site): Promise<Work> {
+async function leaveWebhooks({ client, server, calls, left }: Site): Promise<Work> {
   const key = "a long random key of the sender";
-  await client.secrets.set("sender", key, { tasks: ["webhook:job", "webhook:pay"] });
-  const signed = { scheme: "github", secrets: ["sender"] } as const;
-  const steps = { paid: { wait: { signal: "paid" } } };
-  await client.workflows.put({ name: "unpaid", steps, output: "${paid.output}" });
-  await client.webhooks.put({ name: "job", ...signed, task: "step" });
-  await client.webhooks.put({
-    name: "pay",
-    ...signed,
-    signal: "paid",
-    correlationId: "${body.of}",
-  });
-  const run = await client.runs.start("unpaid", null, { correlationId: "order" });
   const deliver = async (name: string, value: object) => {
     const body = JSON.stringify(value);
     const signature = createHmac("sha256", key).update(body).digest("hex");
@@ -74,11 +66,26 @@ async function leaveWebhooks({ client, server, calls }: Site): Promise<Work> {
     assert.ok(response.ok, JSON.stringify(answer));
     return { status: response.status, ...answer };
   };
-  const first = await deliver("job", { of: "webhook", value: 1 });
-  await client.job(first.jobId).result(WAIT);
+  const { jobId, runId } = await left("webhooks", async () => {
+    await client.secrets.set("sender", key, { tasks: ["webhook:job", "webhook:pay"] });
+    const signed = { scheme: "github", secrets: ["sender"] } as const;
+    const steps = { paid: { wait: { signal: "paid" } } };
+    await client.workflows.put({ name: "unpaid", steps, output: "${paid.output}" });
+    await client.webhooks.put({ name: "job", ...signed, task: "step" });
+    await client.webhooks.put({
+      name: "pay",
+      ...signed,
+      signal: "paid",
+      correlationId: "${body.of}",
+    });
+    const run = await client.runs.start("unpaid", null, { correlationId: "order" });
+    const first = await deliver("job", { of: "webhook", value: 1 });
+    await client.job(first.jobId).result(WAIT);
+    return { jobId: first.jobId, runId: run.id };
+  });
   return {
     name: "webhooks and their deliveries",
-    read: () => Promise.all([client.webhooks.list(), readJob(client.job(first.jobId))]),
+    read: () => Promise.all([client.webhooks.list(), readJob(client.job(jobId))]),
     finish: async () => {
       const answers = [
         await deliver("job", { of: "webhook", value: 1 }),
@@ -87,27 +94,35 @@ async function leaveWebhooks({ client, server, calls }: Site): Promise<Work> {
       ];
       await client.job(answers[1]?.jobId ?? "").result(WAIT);
       assert.deepEqual(calls("webhook"), [1, 2]);
-      return [answers.map(({ status, outcome }) => [status, outcome]), await run.result(WAIT)];
+      const { state, output } = await client.runs.wait(runId, WAIT);
+      assert.equal(state, "succeeded");
+      return [answers.map(({ status, outcome }) => [status, outcome]), output];
     },
   };
 }
 
-async function leaveDebounced({ client, calls }: Site): Promise<Work> {
+async function leaveDebounced({ client, calls, left }: Site): Promise<Work> {
   const options = (key: string, delayMs: number) => ({ debounce: { key, delayMs } });
   const submit = (key: string, value: number, delayMs: number) =>
     client.enqueue("step", { of: `debounced ${key}`, value }, options(key, delayMs));
   const start = (of: string, delayMs: number) =>
     client.runs.start("taken", of, options("run", delayMs));
-  await submit("due", 1, LATER_MS);
-  const due = await submit("due", 2, LATER_MS);
-  const open = await submit("open", 1, 10 * LATER_MS);
-  const run = await start("debounced first", 10 * LATER_MS);
+  const ids = await left("debounced", async () => {
+    await submit("due", 1, LATER_MS);
+    return {
+      due: (await submit("due", 2, LATER_MS)).id,
+      open: (await submit("open", 1, 10 * LATER_MS)).id,
+      run: (await start("debounced first", 10 * LATER_MS)).id,
+    };
+  });
+  const [due, open] = [client.job(ids.due), client.job(ids.open)];
   return {
     name: "debounced jobs and runs",
-    read: () => Promise.all([readJob(due), readJob(open), client.runs.get(run.id)]),
+    read: () => Promise.all([readJob(due), readJob(open), client.runs.get(ids.run)]),
     finish: async () => {
       assert.equal((await submit("open", 3, 1)).id, open.id);
-      assert.equal((await start("debounced last", 1)).id, run.id);
+      const run = await start("debounced last", 1);
+      assert.equal(run.id, ids.run);
       const results = await Promise.all([due, open, run].map((one) => one.result(WAIT)));
       const values = ["due", "open", "first", "last"].map((key) => calls(`debounced ${key}`));
       assert.deepEqual(values, [[2], [3], [], ["run"]]);
@@ -116,16 +131,18 @@ async function leaveDebounced({ client, calls }: Site): Promise<Work> {
   };
 }
 
-async function leavePlugin({ client, calls }: Site): Promise<Work> {
+async function leavePlugin({ client, calls, left }: Site): Promise<Work> {
   const { schedules } = client;
-  const at = new Date(Date.now() + LATER_MS - 1_000).toISOString();
   const names = ["custom", "vetoed"];
-  for (const name of names) {
-    const rule = { custom: { kind: "once", options: { at } }, catchUp: "all" } as const;
-    await schedules.put({ name, task: "step", input: { of: name, value: 1 }, ...rule });
-  }
-  await client.enqueue("step", { of: "dies", value: "fatal" }, { queue: "limited" });
-  await eventually("the listener to fail", () => calls("listener").length > 0);
+  await left("plugin", async () => {
+    const at = new Date(Date.now() + LATER_MS - 1_000).toISOString();
+    for (const name of names) {
+      const rule = { custom: { kind: "once", options: { at } }, catchUp: "all" } as const;
+      await schedules.put({ name, task: "step", input: { of: name, value: 1 }, ...rule });
+    }
+    await client.enqueue("step", { of: "dies", value: "fatal" }, { queue: "limited" });
+    await eventually("the listener to fail", () => calls("listener").length > 0);
+  });
   const ticks = async () =>
     (await Promise.all(names.map((name) => Array.fromAsync(schedules.ticks(name))))).flat();
   return {

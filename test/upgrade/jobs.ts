@@ -55,11 +55,22 @@ const CASES: Readonly<Record<string, JobCase>> = {
 };
 
 export async function leaveJobs(site: Site): Promise<readonly Work[]> {
-  await site.baton("queues", "pause", "paused", "--reason", "upgrade");
+  await site.left("paused queue", () =>
+    site.baton("queues", "pause", "paused", "--reason", "upgrade"),
+  );
   const jobs = await Promise.all(
     Object.entries(CASES).map(([name, one]) => leaveJob(site, name, one)),
   );
   return [...jobs, await leaveCancelled(site), await leavePositions(site), definitions(site)];
+}
+
+/** {@link Site.left} for one job. */
+export async function leftJob(
+  { client, left }: Site,
+  name: string,
+  leave: () => Promise<{ readonly id: string }>,
+): Promise<JobHandle> {
+  return client.job(await left(name, async () => (await leave()).id));
 }
 
 /** A job with its attempts and log. Holds are explanations made at the time of reading. */
@@ -71,12 +82,18 @@ async function leaveJob(site: Site, name: string, one: JobCase): Promise<Work> {
   const { value, options, at, resume, attemptCount = 1, callCount = attemptCount } = one;
   const submit = () =>
     site.client.enqueue("step", { of: name, value }, { ...options, idempotencyKey: name });
-  const job = await submit();
-  await eventually(name, async () => {
-    const { state, attempt } = await job.get();
-    const isLogged = value !== "log" || (await Array.fromAsync(job.logs())).length > 0;
-    return state === at[0] && attempt === at[1] && site.calls(name).length === attempt && isLogged;
+  const id = await site.left(name, async () => {
+    const own = await submit();
+    await eventually(name, async () => {
+      const { state, attempt } = await own.get();
+      const isLogged = value !== "log" || (await Array.fromAsync(own.logs())).length > 0;
+      return (
+        state === at[0] && attempt === at[1] && site.calls(name).length === attempt && isLogged
+      );
+    });
+    return own.id;
   });
+  const job = site.client.job(id);
   return {
     name,
     read: () => readJob(job),
@@ -93,9 +110,11 @@ async function leaveJob(site: Site, name: string, one: JobCase): Promise<Work> {
 }
 
 /** Only for a release without secrets. */
-export async function leaveSecretText({ client }: Site): Promise<Work> {
+export async function leaveSecretText(site: Site): Promise<Work> {
   const value = ["${secret.a}", "$${secret.b} ${secret.}"];
-  const job = await client.enqueue("step", { of: "text", value }, { delayMs: LATER_MS });
+  const job = await leftJob(site, "text", () =>
+    site.client.enqueue("step", { of: "text", value }, { delayMs: LATER_MS }),
+  );
   return {
     name: "a job with text that looks like a reference to a secret",
     read: async () => (await job.get()).state,
@@ -103,9 +122,13 @@ export async function leaveSecretText({ client }: Site): Promise<Work> {
   };
 }
 
-async function leaveCancelled({ client, baton, calls }: Site): Promise<Work> {
-  const cancelled = await client.enqueue("step", { of: "cancelled" }, { delayMs: LATER_MS });
-  await cancelled.cancel("not needed");
+async function leaveCancelled(site: Site): Promise<Work> {
+  const { client, baton, calls } = site;
+  const cancelled = await leftJob(site, "cancelled", async () => {
+    const job = await client.enqueue("step", { of: "cancelled" }, { delayMs: LATER_MS });
+    await job.cancel("not needed");
+    return job;
+  });
   return {
     name: "a cancelled job",
     read: () => readJob(cancelled),
@@ -119,7 +142,8 @@ async function leaveCancelled({ client, baton, calls }: Site): Promise<Work> {
   };
 }
 
-async function leavePositions({ client }: Site): Promise<Work> {
+async function leavePositions(site: Site): Promise<Work> {
+  const { client, left } = site;
   const filter = { tag: "watched" };
   const submit = () => client.enqueue("step", { of: "watched" }, { tags: [filter.tag] });
   const eventsUpTo = async (
@@ -136,8 +160,11 @@ async function leavePositions({ client }: Site): Promise<Work> {
     }
     return assert.fail(`no event says that job ${id} succeeded`);
   };
-  const saved = (await eventsUpTo(await submit(), 0)).at(-1)?.sequence ?? assert.fail();
-  const unseen = await submit();
+  const saved = await left(
+    "position",
+    async () => (await eventsUpTo(await submit(), 0)).at(-1)?.sequence ?? assert.fail(),
+  );
+  const unseen = await leftJob(site, "unseen", submit);
   return {
     name: "a watch from a saved position",
     read: () => eventsUpTo(unseen, saved),

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
-import { cp } from "node:fs/promises";
 import path from "node:path";
 import { it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,11 +10,11 @@ import { promisify } from "node:util";
 import * as today from "@baton/sdk";
 
 import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
-import { mustRun } from "../../scripts/gates/run-tool.ts";
 import { LAST_RELEASE, missingHistory } from "../../scripts/revisions.ts";
-import { goCommand, lacksGo } from "../go-environment.ts";
+import { lacksGo } from "../go-environment.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 import { aStage } from "../stage.ts";
+import { goHolderOf } from "./go-holder.ts";
 import { programIn, Release, TODAY, WAIT, WAIT_MS, type Server } from "./release.ts";
 import { eventually } from "./upgrade.ts";
 
@@ -125,22 +124,12 @@ it(`the upgrade from ${commit}`, { skip }, async (t) => {
 });
 
 /** By language, the words that run the program with the release's SDK. */
-async function holdersOf({ directory, folder }: Release) {
-  const module = path.join(directory, "go");
-  const binary = path.join(folder, "holder");
-  await cp(programIn(TODAY, "holders/holder.go"), path.join(module, "holder/main.go"));
-  await mustRun(
-    TODAY,
-    [goCommand(), "build", "-buildvcs=false", "-trimpath", "-o", binary, "./holder"],
-    {
-      directory: module,
-      timeoutMs: 5 * WAIT_MS,
-    },
-  );
+async function holdersOf(release: Release) {
+  const { directory } = release;
   const script = programIn(directory, "holders/holder-program.ts");
   return {
     typescript: [process.execPath, "--conditions=source", script],
     python: [pythonEnvironment(), programIn(directory, "holders/holder.py")],
-    go: [binary],
+    go: [await goHolderOf(release)],
   } satisfies Record<string, readonly [string, ...string[]]>;
 }

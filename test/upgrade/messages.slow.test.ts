@@ -8,6 +8,7 @@ import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/te
 import { logger } from "../../packages/server/test/values/a-site.ts";
 import { missingHistory } from "../../scripts/revisions.ts";
 import { aStage } from "../stage.ts";
+import { dismissByHand, NOT_CONTINUED } from "./end-by-hand.ts";
 import { functionFormOf, Release, TODAY, WAIT, WAIT_MS } from "./release.ts";
 
 const commit = "90241035";
@@ -21,7 +22,7 @@ it(`an upgrade from ${commit}`, { skip: await missingHistory(TODAY, commit) }, a
   const server = await release.server({ DATABASE_URL: database, BATON_METRICS_PORT: "off" });
   const { address } = server;
   const effects: string[] = [];
-  const work = async (sdk: typeof today, names = ["chat", "pay"]) => {
+  const work = async (sdk: typeof today) => {
     const define = functionFormOf(sdk);
     const chat = define({
       name: "chat",
@@ -46,7 +47,7 @@ it(`an upgrade from ${commit}`, { skip: await missingHistory(TODAY, commit) }, a
       logger,
       codec,
       leaseMs: WAIT_MS,
-      workflows: [chat, pay].filter(({ name }) => names.includes(name)),
+      workflows: [chat, pay],
     });
     stage.after(() => worker.stop());
     await worker.start();
@@ -62,24 +63,34 @@ it(`an upgrade from ${commit}`, { skip: await missingHistory(TODAY, commit) }, a
   await runs.send(chat.id, { name: "say", payload: "buffered", id: "2" });
 
   await server.replace(TODAY);
-  await work(today, ["chat"]);
-  // Only a worker of 0.5 can undo a step of a failed run of the older form.
-  await work((await Release.build(stage, "1a088bc9")).sdk, ["pay"]);
+  await work(today);
+  const client = release.client({ address, codec }, today);
 
   await t.test("keeps large and encrypted values, replies, messages and streams", async () => {
-    assert.ok((await chat.result(WAIT)) === LARGE);
-    assert.equal(await chat.ask({ name: "say", payload: "before", id: "1" }), 1);
-    assert.equal(await chat.ask({ name: "say", payload: "buffered", id: "2" }), 2);
-    const chunks = JSON.stringify(await Array.fromAsync(chat.stream("answers")));
+    assert.ok((await client.runs.wait(chat.id, WAIT)).output === LARGE);
+    assert.equal(await client.runs.ask(chat.id, { name: "say", payload: "before", id: "1" }), 1);
+    assert.equal(await client.runs.ask(chat.id, { name: "say", payload: "buffered", id: "2" }), 2);
+    const chunks = JSON.stringify(
+      await Array.fromAsync(client.runs.handle(chat.id).stream("answers")),
+    );
     assert.deepEqual(chunks.match(/before|buffered/g), ["before", "buffered"]);
   });
-  await t.test("keeps an unresolved step, which an operator can undo", async () => {
-    assert.deepEqual((await runs.get(pay.id)).unresolved, doubted.unresolved);
-    await runs.undo(pay.id, "charge");
-    const { error, unresolved } = await runs.wait(pay.id, WAIT);
-    assert.deepEqual(
-      [error?.code, unresolved, effects],
-      ["Error", [], ["charge", "charge", "refund"]],
-    );
-  });
+  await t.test(
+    "keeps an unresolved step, which an operator can dismiss, and whose undo runs nothing",
+    async () => {
+      assert.equal(doubted.unresolved.length, 1);
+      assert.partialDeepStrictEqual((await client.runs.get(pay.id)).unresolved, doubted.unresolved);
+      await client.runs.undo(pay.id, "charge");
+      const [kept] = (await client.runs.wait(pay.id, WAIT)).unresolved;
+      assert.match(kept?.message ?? "", NOT_CONTINUED);
+      const operator = await Release.today(stage);
+      const baton = (...words: readonly string[]) =>
+        operator.command({ BATON_ADDRESS: address }, ...words);
+      assert.deepEqual(await dismissByHand({ client, baton }, pay.id), ["charge"]);
+      assert.deepEqual(
+        [(await client.runs.get(pay.id)).error?.code, effects],
+        ["Error", ["charge"]],
+      );
+    },
+  );
 });

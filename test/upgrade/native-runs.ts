@@ -113,7 +113,9 @@ const CASES: Readonly<Record<string, RunCase>> = {
   },
   "wait-for-time": { main: { wait: { forMs: LATER_MS } }, output: null },
   "wait-until": {
-    main: { wait: { until: new Date(Date.now() + LATER_MS).toISOString() } },
+    get main() {
+      return { wait: { until: new Date(Date.now() + LATER_MS).toISOString() } };
+    },
     output: null,
   },
   "wait-for-signal": {
@@ -184,7 +186,7 @@ const CASES: Readonly<Record<string, RunCase>> = {
 };
 
 export async function leaveNativeRuns(site: Site): Promise<readonly Work[]> {
-  await site.client.workflows.put({ name: "child", steps: PAIR });
+  await site.left("child", () => site.client.workflows.put({ name: "child", steps: PAIR }));
   return [...(await leaveRuns(site, CASES)), await leaveLimitedRun(site)];
 }
 
@@ -227,14 +229,18 @@ async function leaveRun(site: Site, name: string, one: RunCase): Promise<Work> {
     main: { needs: "before", ...one.main },
     after: { pass: ["${before.output.value}", "${main.output}"] },
   };
-  await workflows.put({ name, steps, ...one.workflow });
   const start = () => runs.start(name, name, { idempotencyKey: name });
-  const { id } = await start();
-  await eventually(
-    `the run ${name} to halt`,
-    async () => site.calls(name).length > earlier.length && isHalted(await runs.get(id), site),
-  );
-  await one.halt?.(site, id);
+  const id = await site.left(`run ${name}`, async () => {
+    await workflows.put({ name, steps, ...one.workflow });
+    const run = await start();
+    await eventually(
+      `the run ${name} to halt`,
+      async () =>
+        site.calls(name).length > earlier.length && isHalted(await runs.get(run.id), site),
+    );
+    await one.halt?.(site, run.id);
+    return run.id;
+  });
   return {
     name: `a run halted in ${name}`,
     read: async () => {
@@ -258,13 +264,15 @@ async function leaveRun(site: Site, name: string, one: RunCase): Promise<Work> {
 }
 
 /** The release starts `inner` at once, with null. Its compiler also made `middle` wait for the whole group. */
-export async function leaveStoredWorkflow({ client }: Site): Promise<Work> {
+export async function leaveStoredWorkflow({ client, left }: Site): Promise<Work> {
   const steps = {
     slow: { wait: { forMs: 50 } },
     group: { steps: { first: { pass: "${slow.state}" }, inner: { pass: "${middle.output}" } } },
     middle: { pass: "${first.output}" },
   };
-  await client.workflows.put({ name: "stored", steps, output: "${inner.output}" });
+  await left("stored workflow", () =>
+    client.workflows.put({ name: "stored", steps, output: "${inner.output}" }),
+  );
   return {
     name: "a stored workflow whose steps read across a group",
     read: () => client.workflows.get("stored").then(({ definition }) => definition),
@@ -274,18 +282,21 @@ export async function leaveStoredWorkflow({ client }: Site): Promise<Work> {
   };
 }
 
-async function leaveLimitedRun({ client: { runs }, calls }: Site): Promise<Work> {
+async function leaveLimitedRun({ client: { runs }, calls, left }: Site): Promise<Work> {
   const start = () => runs.start("child", "run-limit", { limit: { key: "one", count: 1 } });
-  await start();
-  const waiting = await start();
-  await eventually("the first run of the limit", () => calls("run-limit").length > 0);
+  const id = await left("limited run", async () => {
+    await start();
+    const waiting = await start();
+    await eventually("the first run of the limit", () => calls("run-limit").length > 0);
+    return waiting.id;
+  });
   return {
     name: "a run that waits for a limit",
-    read: () => runs.get(waiting.id),
+    read: () => runs.get(id),
     finish: async () => {
-      assert.deepEqual(await waiting.result(WAIT), PAIR_OUTPUT);
+      assert.deepEqual((await runs.wait(id, WAIT)).output, PAIR_OUTPUT);
       assert.deepEqual(calls("run-limit"), [PAIR_CALLS, PAIR_CALLS].flat(2));
-      return outcomeOf(await runs.get(waiting.id), calls("run-limit"));
+      return outcomeOf(await runs.get(id), calls("run-limit"));
     },
   };
 }

@@ -7,7 +7,8 @@ import { durable, Fatal, workflow, type StepContext } from "@baton/sdk";
 import { z } from "zod";
 
 const folder = process.env["BATON_TEST_FOLDER"] ?? "";
-const define: typeof durable = process.env["FORM"] === "older" ? Object(workflow) : durable;
+const FORM = process.env["FORM"];
+const define: typeof durable = FORM === "older" ? Object(workflow) : durable;
 const OFTEN = { maxAttempts: 1_000, retry: { strategy: "fixed", baseMs: 100 } } as const;
 
 function note(what: string, { idempotencyKey }: StepContext): void {
@@ -21,31 +22,37 @@ const act = (outage?: Error) => (step: StepContext) => {
   if (isDown) throw outage;
 };
 
-export const order = define({
-  name: "order",
-  input: z.object({ story: z.string(), cents: z.number().default(500) }),
-  async run({ story, cents }, ctx) {
-    const [lost, refund] = [new Error("no answer"), act()];
-    await ctx.step("charge", act(story === "in doubt" ? lost : undefined), {
-      ...OFTEN,
-      compensate: (_result, step) => refund(step),
-    });
-    if (story.startsWith("raced"))
-      await ctx.race("race", { soon: ctx.sleep("soon", 1), late: ctx.sleep("late", "1d") });
-    if (story === "retried") await ctx.step("pack", act(new Fatal("no box")));
-    if (story === "retrying") await ctx.step("päck", act(lost), OFTEN);
-    try {
-      await ctx.waitFor("go");
-      await ctx.step("ship", act());
-      await ctx.waitFor("delivered");
-    } finally {
-      await ctx.step("unlock", act());
-    }
-    return cents;
-  },
-});
+function orderNamed(name: string, pin = false) {
+  return define({
+    name,
+    pin,
+    input: z.object({ story: z.string(), cents: z.number().default(500) }),
+    async run({ story, cents }, ctx) {
+      const lost = new Error("no answer");
+      const refund = act(story === "unrefunded" ? new Fatal("no refund") : undefined);
+      await ctx.step("charge", act(story === "in doubt" ? lost : undefined), {
+        ...OFTEN,
+        ...(FORM === "corrected" && { idempotent: true }),
+        compensate: (_result, step) => refund(step),
+      });
+      if (story.startsWith("raced"))
+        await ctx.race("race", { soon: ctx.sleep("soon", 1), late: ctx.sleep("late", "1d") });
+      if (story === "retried" || story === "unrefunded")
+        await ctx.step("pack", act(new Fatal("no box")));
+      if (story === "retrying") await ctx.step("päck", act(lost), OFTEN);
+      try {
+        await ctx.waitFor("go");
+        await ctx.step("ship", act());
+        await ctx.waitFor("delivered");
+      } finally {
+        await ctx.step("unlock", act());
+      }
+      return cents;
+    },
+  });
+}
 
-export const ticket = define({
+const ticket = define({
   name: "ticket",
   input: z.object({ id: z.string().default(() => randomUUID()) }),
   async run({ id }, ctx) {
@@ -55,3 +62,8 @@ export const ticket = define({
     return first === id;
   },
 });
+
+/** Workers of 0.6 run only `early`. */
+export default process.env["IS_EARLY"] === "true"
+  ? [orderNamed("early")]
+  : [orderNamed("order"), orderNamed("pinned", true), ticket];

@@ -10,7 +10,9 @@ import batonq
 
 FOLDER = Path(os.environ["BATON_TEST_FOLDER"])
 OFTEN = {"max_attempts": 1_000, "retry": {"strategy": "fixed", "base": 0.1}}
-define = batonq.workflow if os.environ.get("FORM") == "older" else batonq.durable
+FORM = os.environ.get("FORM")
+CORRECTION = {"idempotent": True} if FORM == "corrected" else {}
+define = batonq.workflow if FORM == "older" else batonq.durable
 
 
 def act(outage=None):
@@ -31,14 +33,14 @@ class Ticket(BaseModel):
     id: str = Field(default_factory=lambda: str(uuid4()))
 
 
-@define
-async def order(ctx, given: Order, /) -> int:
+async def run_order(ctx, given: Order, /) -> int:
     story, lost = given.story, ConnectionError("no answer")
     outage = lost if story == "in doubt" else None
-    await ctx.step("charge", act, outage, compensate=lambda _: act(), **OFTEN)
+    refusal = batonq.Fatal("no refund") if story == "unrefunded" else None
+    await ctx.step("charge", act, outage, compensate=lambda _: act(refusal), **OFTEN, **CORRECTION)
     if story.startswith("raced"):
         await ctx.race("race", {"soon": ctx.sleep("soon", "1ms"), "late": ctx.sleep("late", "1d")})
-    if story == "retried":
+    if story in ("retried", "unrefunded"):
         await ctx.step("pack", act, batonq.Fatal("no box"))
     if story == "retrying":
         await ctx.step("päck", act, lost, **OFTEN)
@@ -51,9 +53,16 @@ async def order(ctx, given: Order, /) -> int:
     return given.cents
 
 
-@define
-async def ticket(ctx, given: Ticket, /) -> bool:
+async def run_ticket(ctx, given: Ticket, /) -> bool:
     first = await ctx.step("print", str, given.id)
     await ctx.wait_for("go")
     await ctx.wait_for("delivered")
     return first == given.id
+
+
+if os.environ.get("IS_EARLY") == "true":
+    early = define(name="early")(run_order)
+else:
+    order = define(name="order")(run_order)
+    pinned = define(name="pinned", pin=True)(run_order)
+    ticket = define(name="ticket")(run_ticket)

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { chmod, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -23,6 +23,7 @@ export { TODAY };
 export const WAIT_MS = 120_000;
 export const WAIT = { timeoutMs: WAIT_MS };
 
+const CALLS = "calls.jsonl";
 const ignore = (): void => undefined;
 const SILENT = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 
@@ -60,24 +61,40 @@ export class Release {
   /** Typed as today's, of which it has a part. */
   readonly sdk: typeof Sdk;
   readonly #stage: Stage;
-  readonly #voided = new Set<number | undefined>();
+  readonly #environment: Environment;
+  /** The process of a killed worker, whose halted calls are left out. */
+  #killedPid: number | undefined;
 
-  static async build(stage: Stage, commit: ReleaseCommit): Promise<Release> {
+  /** @param environment for all its processes */
+  static async build(
+    stage: Stage,
+    commit: ReleaseCommit,
+    environment: Environment = {},
+  ): Promise<Release> {
     const directory = await releaseTree(commit);
-    const folder = await mkdtemp(path.join(tmpdir(), "baton-upgrade-"));
-    stage.after(() => rm(folder, { recursive: true, force: true }));
-    // As root, PostgreSQL's account must be able to pass.
-    await chmod(folder, 0o711);
-    writeFileSync(path.join(folder, "calls.jsonl"), "");
     const sdk: typeof Sdk = await import(entryOf(directory, "@baton/sdk"));
-    return new Release(stage, { directory, folder }, sdk);
+    return new Release(stage, { directory, folder: await aFolder(stage), sdk }, environment);
   }
 
-  private constructor(stage: Stage, paths: Pick<Release, "directory" | "folder">, sdk: typeof Sdk) {
+  /** The working tree in place of a release. */
+  static async today(stage: Stage, environment: Environment = {}): Promise<Release> {
+    return new Release(
+      stage,
+      { directory: TODAY, folder: await aFolder(stage), sdk: Sdk },
+      environment,
+    );
+  }
+
+  private constructor(
+    stage: Stage,
+    parts: Pick<Release, "directory" | "folder" | "sdk">,
+    environment: Environment,
+  ) {
     this.#stage = stage;
-    this.directory = paths.directory;
-    this.folder = paths.folder;
-    this.sdk = sdk;
+    this.directory = parts.directory;
+    this.folder = parts.folder;
+    this.sdk = parts.sdk;
+    this.#environment = environment;
   }
 
   /** @param first the tree that it starts with */
@@ -129,36 +146,41 @@ export class Release {
   }
 
   /** Runs `baton … --json`. @returns what it prints */
-  command(environment: Environment, ...args: readonly string[]): Promise<unknown> {
-    return this.commandOf(this.directory, environment, ...args);
-  }
-
-  /** The same with the command of another tree. */
-  async commandOf(
-    tree: string,
-    environment: Environment,
-    ...args: readonly string[]
-  ): Promise<unknown> {
+  async command(environment: Environment, ...args: readonly string[]): Promise<unknown> {
     const { stdout } = await promisify(execFile)(
       process.execPath,
-      ["--conditions=source", commandOf(tree), ...args, "--json"],
-      { cwd: this.directory, env: { ...this.#cache, ...environment }, timeout: WAIT_MS },
+      ["--conditions=source", commandOf(this.directory), ...args, "--json"],
+      {
+        cwd: this.folder,
+        env: { ...this.#environmentOf(this.directory), ...environment },
+        timeout: WAIT_MS,
+      },
     );
     return JSON.parse(stdout);
   }
 
   /** Every call of a handler so far. */
   calls(): readonly Call[] {
-    const lines = readFileSync(path.join(this.folder, "calls.jsonl"), "utf8").split("\n");
-    const calls: readonly Call[] = JSON.parse(`[${lines.slice(0, -1).join()}]`);
-    return calls
-      .filter(({ haltedIn }) => !this.#voided.has(haltedIn))
+    return this.recordedCalls()
+      .filter(({ haltedIn }) => haltedIn === undefined || haltedIn !== this.#killedPid)
       .map(({ haltedIn: _pid, ...call }) => call);
   }
 
+  /** The same with the processes of the halted calls. */
+  recordedCalls(): readonly Call[] {
+    const lines = readFileSync(path.join(this.folder, CALLS), "utf8").split("\n");
+    const calls: readonly Call[] = JSON.parse(`[${lines.slice(0, -1).join()}]`);
+    return calls;
+  }
+
+  addCalls(calls: readonly Call[]): void {
+    for (const call of calls)
+      appendFileSync(path.join(this.folder, CALLS), `${JSON.stringify(call)}\n`);
+  }
+
   /** Leaves the halted calls of a killed worker out of {@link calls}. They have had no effect, and their jobs run again. */
-  voidHaltedCalls({ pid }: RunningProgram): void {
-    this.#voided.add(pid);
+  voidHaltedCalls(pid: number): void {
+    this.#killedPid = pid;
   }
 
   /** What its processes have logged so far. */
@@ -172,9 +194,10 @@ export class Release {
     writeFileSync(path.join(this.folder, "proceed"), "");
   }
 
-  /** Compiled code of temporary files does not belong in the user's cache. */
-  get #cache(): Environment {
-    return { NODE_COMPILE_CACHE: path.join(this.directory, "compiled") };
+  #environmentOf(tree: string): Environment {
+    // Compiled code of temporary files does not belong in the user's cache.
+    const cache = { NODE_COMPILE_CACHE: path.join(tree, "compiled") };
+    return { ...(tree !== TODAY && cache), ...this.#environment };
   }
 
   #start(tree: string, args: readonly string[], environment: Environment): RunningProgram {
@@ -183,7 +206,7 @@ export class Release {
       program: commandOf(tree),
       arguments: args,
       environment: {
-        ...(tree !== TODAY && this.#cache),
+        ...this.#environmentOf(tree),
         BATON_LOG_LEVEL: "warn",
         BATON_TEST_FOLDER: this.folder,
         ...environment,
@@ -196,4 +219,13 @@ export class Release {
     });
     return program;
   }
+}
+
+async function aFolder(stage: Stage): Promise<string> {
+  const folder = await mkdtemp(path.join(tmpdir(), "baton-upgrade-"));
+  stage.after(() => rm(folder, { recursive: true, force: true }));
+  // As root, PostgreSQL's account must be able to pass.
+  await chmod(folder, 0o711);
+  writeFileSync(path.join(folder, CALLS), "");
+  return folder;
 }

@@ -55,10 +55,12 @@ it("bytes that 0.5 has stored keep their meaning", { skip }, async (t) => {
   await server.replace(TODAY);
   const { results, later } = JSON.parse(await python(TODAY, ids));
   await work(today);
-  await runs.signal(upload.id, { name: "go" });
+  const client = release.client({ address: server.address }, today);
+  await client.runs.signal(upload.id, { name: "go" });
 
   // Two jobs, and five values in each of two runs.
   assert.deepEqual(results, Array(12).fill("PAID"));
   assert.match(later, /input\.data: cannot tell/);
-  assert.deepEqual(await upload.result(WAIT), [{ file: file.toJSON() }, { file: file.toJSON() }]);
+  const { output } = await client.runs.wait(upload.id, WAIT);
+  assert.deepEqual(output, [{ file: file.toJSON() }, { file: file.toJSON() }]);
 });

@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 
 import { aPool } from "../../packages/server/test/a-pool.ts";
-import { anEmptyDatabaseConnection } from "../../packages/server/test/database.ts";
+import { leftJob } from "./jobs.ts";
 import { WAIT } from "./release.ts";
 import { ADMIN_KEY, eventually, LATER_MS, type Site, type Work } from "./upgrade.ts";
 
 const SECRET = "${secret.stored}";
 
 export async function leaveStoredDefaults(site: Site): Promise<readonly Work[]> {
-  await site.client.secrets.set("stored", "kept secret");
+  await site.left("stored secret", () => site.client.secrets.set("stored", "kept secret"));
   return Promise.all(
     [leaveJob, leaveSubscriptions, leaveSchedule, leaveGraph, leaveEntries].map((leave) =>
       leave(site),
@@ -17,9 +17,12 @@ export async function leaveStoredDefaults(site: Site): Promise<readonly Work[]> 
   );
 }
 
-async function leaveJob({ client }: Site): Promise<Work> {
-  for (const name of ["holder", "rival"]) await client.tasks.put({ name });
-  const job = await client.enqueue("holder", null, { uniqueKey: "held" });
+async function leaveJob(site: Site): Promise<Work> {
+  const { client } = site;
+  const job = await leftJob(site, "holder", async () => {
+    for (const name of ["holder", "rival"]) await client.tasks.put({ name });
+    return client.enqueue("holder", null, { uniqueKey: "held" });
+  });
   return {
     name: "the attempts of a job, and the scope of its key",
     read: async () => (await job.get()).maxAttempts,
@@ -34,12 +37,14 @@ async function leaveJob({ client }: Site): Promise<Work> {
   };
 }
 
-async function leaveSubscriptions({ client }: Site): Promise<Work> {
+async function leaveSubscriptions({ client, left }: Site): Promise<Work> {
   const tasks = ["subscriber-a", "subscriber-b"];
-  for (const task of tasks) {
-    await client.tasks.put({ name: task });
-    await client.appEvents.subscribe({ event: "stored", task, uniqueKey: "shared" });
-  }
+  await left("subscriptions", async () => {
+    for (const task of tasks) {
+      await client.tasks.put({ name: task });
+      await client.appEvents.subscribe({ event: "stored", task, uniqueKey: "shared" });
+    }
+  });
   return {
     name: "subscriptions whose tasks share a unique key",
     read: () => client.appEvents.subscriptions(),
@@ -51,11 +56,13 @@ async function leaveSubscriptions({ client }: Site): Promise<Work> {
   };
 }
 
-async function leaveSchedule({ client, calls }: Site): Promise<Work> {
+async function leaveSchedule({ client, calls, left }: Site): Promise<Work> {
   const [name, input] = ["stored-schedule", { of: "stored-schedule", value: SECRET }];
-  await client.schedules.put({ name, task: "step", input, cron: "0 9 29 2 *", timeZone: "PST" });
-  const at = new Date(Date.now() + LATER_MS - 1_000).toISOString();
-  await client.schedules.put({ name: "stored-tick", task: "step", input, at, catchUp: "all" });
+  await left(name, async () => {
+    await client.schedules.put({ name, task: "step", input, cron: "0 9 29 2 *", timeZone: "PST" });
+    const at = new Date(Date.now() + LATER_MS - 1_000).toISOString();
+    await client.schedules.put({ name: "stored-tick", task: "step", input, at, catchUp: "all" });
+  });
   return {
     name: "schedules with a secret, and with an abbreviation as their zone",
     read: async () => ({ ...(await client.schedules.get(name)), warnings: [] }),
@@ -67,14 +74,16 @@ async function leaveSchedule({ client, calls }: Site): Promise<Work> {
   };
 }
 
-async function leaveGraph({ client: { workflows, runs } }: Site): Promise<Work> {
+async function leaveGraph({ client: { workflows, runs }, left }: Site): Promise<Work> {
   const steps = {
     go: { wait: { signal: "go" } },
     local: { needs: "go", wait: { until: "2020-01-01T09:00:00" } },
   };
   const definition = { name: "local-time", steps, output: "done" };
-  await workflows.put(definition);
-  const begun = await runs.start(definition.name);
+  const begun = await left(definition.name, async () => {
+    await workflows.put(definition);
+    return (await runs.start(definition.name)).id;
+  });
   return {
     name: "a graph that waits for a time without an offset",
     read: () => workflows.get(definition.name),
@@ -82,7 +91,7 @@ async function leaveGraph({ client: { workflows, runs } }: Site): Promise<Work> 
       // As a worker does when it connects.
       await workflows.put(definition);
       await assert.rejects(workflows.put({ ...definition, name: "new" }), /with an offset/);
-      for (const { id } of [begun, await runs.start(definition.name)]) {
+      for (const id of [begun, (await runs.start(definition.name)).id]) {
         await runs.signal(id, { name: "go" });
         assert.equal((await runs.wait(id, WAIT)).output, "done");
       }
@@ -90,9 +99,10 @@ async function leaveGraph({ client: { workflows, runs } }: Site): Promise<Work> 
   };
 }
 
-async function leaveEntries({ stage, sdk, server, client, calls }: Site): Promise<Work> {
-  const pool = aPool(stage, await anEmptyDatabaseConnection(stage));
-  await sdk().createOutbox(pool).install();
+async function leaveEntries(site: Site): Promise<Work> {
+  const { stage, release, server, client, calls, left } = site;
+  const pool = aPool(stage, await site.database("stored outbox"));
+  const outbox = release.sdk.createOutbox(pool);
   const tasks = ["entry-a", "entry-b"];
   const write = (task: string, input: unknown, options: object) =>
     pool.query("select baton_outbox.enqueue('job', $1, $2::text, $3)", [
@@ -100,16 +110,18 @@ async function leaveEntries({ stage, sdk, server, client, calls }: Site): Promis
       JSON.stringify(input),
       options,
     ]);
-  for (const task of tasks) {
-    await client.tasks.put({ name: task });
-    await write(task, null, { uniqueKey: "entry" });
-  }
-  await write("step", { of: "stored-entry", value: SECRET }, {});
+  await left("stored entries", async () => {
+    await outbox.install();
+    for (const task of tasks) {
+      await client.tasks.put({ name: task });
+      await write(task, null, { uniqueKey: "entry" });
+    }
+    await write("step", { of: "stored-entry", value: SECRET }, {});
+  });
   return {
     name: "outbox entries with a secret, and with a key that their tasks share",
-    read: () => sdk().createOutbox(pool).list(),
+    read: () => outbox.list(),
     finish: async () => {
-      const outbox = sdk().createOutbox(pool);
       await outbox.install();
       const stop = new AbortController();
       const relay = outbox.relay({

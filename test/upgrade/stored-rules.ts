@@ -49,29 +49,35 @@ const CASES: Readonly<Record<string, Omit<WorkflowDefinition, "name">>> = {
   },
 };
 
-export async function leaveStoredRules({ client }: Site): Promise<readonly Work[]> {
+export async function leaveStoredRules({ client, left }: Site): Promise<readonly Work[]> {
   const { workflows, runs } = client;
-  await workflows.put({
-    name: "checked",
-    inputSchema: SCHEMA,
-    steps: { in: { pass: "${input}" } },
+  await left("checked", async () => {
+    await workflows.put({
+      name: "checked",
+      inputSchema: SCHEMA,
+      steps: { in: { pass: "${input}" } },
+    });
   });
   const leave = async ([title, rest]: [string, (typeof CASES)[string]]): Promise<Work> => {
     const definition = { name: title.replaceAll(" ", "-"), ...rest };
-    await workflows.put(definition);
     const input = { id: "a" };
     const startInline = () => runs.start({ definition }, input, { idempotencyKey: title });
-    const begun = [await runs.start(definition.name, input), await startInline()];
+    const begun = await left(title, async () => {
+      await workflows.put(definition);
+      return [(await runs.start(definition.name, input)).id, (await startInline()).id];
+    });
     return {
       name: `the rule for ${title}`,
-      read: () => Promise.all(begun.map(async ({ id }) => outcomeOf(await runs.get(id), []))),
+      read: () => Promise.all(begun.map(async (id) => outcomeOf(await runs.get(id), []))),
       finish: async () => {
         // As a worker does when it connects.
         await workflows.put(definition);
-        const all = [...begun, await runs.start(definition.name, input)];
-        assert.equal((await startInline()).id, begun[1]?.id, "its idempotency key holds");
-        for (const { id } of all) await runs.signal(id, { name: "go" });
-        return Promise.all(all.map((run) => run.result(WAIT)));
+        const all = [...begun, (await runs.start(definition.name, input)).id];
+        assert.equal((await startInline()).id, begun[1], "its idempotency key holds");
+        for (const id of all) await runs.signal(id, { name: "go" });
+        const ends = await Promise.all(all.map((id) => runs.wait(id, WAIT)));
+        for (const { state } of ends) assert.equal(state, "succeeded");
+        return ends.map(({ output }) => output);
       },
     };
   };
@@ -79,9 +85,9 @@ export async function leaveStoredRules({ client }: Site): Promise<readonly Work[
 }
 
 /** A definition that equals a stored one, saved under another name after the upgrade. */
-export async function leaveNewRules({ client: { workflows, runs } }: Site): Promise<Work> {
+export async function leaveNewRules({ client: { workflows, runs }, left }: Site): Promise<Work> {
   const rest = { steps: { one: { pass: { coupon: "${input.coupon}" } } }, output: "${one.output}" };
-  await workflows.put({ name: "old-rules", ...rest });
+  await left("old rules", () => workflows.put({ name: "old-rules", ...rest }));
   const resultOf = async (name: string) => (await runs.start(name, {})).result(WAIT);
   return {
     name: "old and new rules apart",

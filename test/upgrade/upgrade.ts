@@ -1,20 +1,16 @@
-/** The course of an upgrade test: a release leaves work unfinished, and today's server, workers and clients finish it. */
+/** What the work of the upgrade tests is written with. record.ts lets a release leave that work, and open-dump.ts finishes it. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { createServer } from "node:http";
-import path from "node:path";
-import type { TestContext } from "node:test";
+import { createServer, type RequestListener } from "node:http";
 
-import * as today from "@baton/sdk";
 import type { Client, Run } from "@baton/sdk";
-import pg from "pg";
+import type pg from "pg";
 
-import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
-import { isAtLeast, type ReleaseCommit } from "../../scripts/revisions.ts";
-import { aStage, type Stage } from "../stage.ts";
+import { isAtLeast, RELEASES, type ReleaseCommit } from "../../scripts/revisions.ts";
+import type { Stage } from "../stage.ts";
 import { until } from "../until.ts";
-import { releaseTree } from "./release-tree.ts";
-import { programIn, Release, TODAY, WAIT_MS, type Server } from "./release.ts";
+import { execute } from "./past-clock.ts";
+import { programIn, WAIT_MS, type Release, type Server } from "./release.ts";
 
 /** A delay that ends only when the test moves the clock, after the upgrade. */
 export const LATER_MS = 20 * 60_000;
@@ -31,155 +27,85 @@ export const SETTINGS = {
   BATON_TASKS_ALLOWED_ADDRESSES: "127.0.0.1/32",
 };
 
+/** A server with its tools. They are the release's while its dump is recorded, and today's in a test. */
 export interface Site {
   readonly stage: Stage;
+  /** The release that leaves the work. */
+  readonly commit: ReleaseCommit;
+  readonly isUpgraded: boolean;
   readonly release: Release;
   readonly server: Server;
-  /** These three are the release's until the work is continued, and today's from then on. */
   readonly client: Client;
-  readonly sdk: () => typeof today;
   readonly baton: (...args: readonly string[]) => Promise<unknown>;
   /** The values with which the task was called for a job or run. */
   readonly calls: (of: string) => readonly unknown[];
+  /**
+   * Has the release leave some work. A test does not call `leave`, and gets its result from the dump.
+   *
+   * @param name unique in the dump
+   * @param leave returns JSON, such as the ids of what it has created
+   */
+  readonly left: <Left>(name: string, leave: () => Promise<Left>) => Promise<Left>;
+  /** A database of an application, which is part of the dump. */
+  readonly database: (name: string) => Promise<pg.ClientConfig>;
 }
 
 /** Work that a release has left, at rest. */
 export interface Work {
   readonly name: string;
-  /** Must be the same before and after the upgrade. */
+  /** Today's code cannot finish it as the release does, so its end differs from that of its twin. */
+  readonly isEndedByHand?: boolean;
+  /** Must be the same before and after the upgrade, apart from new fields. */
   read(): Promise<unknown>;
   /** Brings it to its end, and asserts the results. @returns what must equal that of its twin, if it has one */
   finish(): Promise<unknown>;
 }
 
-type Fill = (site: Site) => Promise<readonly Work[]>;
-
-interface Upgrade {
-  readonly commit: ReleaseCommit;
-  readonly settings?: (tree: string) => Readonly<Record<string, string>>;
-  /** Whether a second worker runs functions-program.ts. */
-  readonly hasFunctions?: boolean;
-  readonly fill?: Fill;
-  /** This work has twins, which a server of the release finishes. */
-  readonly twinned?: Fill;
-}
-
-export async function testUpgrade(t: TestContext, upgrade: Upgrade): Promise<void> {
-  const stage = aStage(t);
-  const [{ site, proceed, stopWorkers, takeOver }, twins] = await Promise.all([
-    openSite(stage, upgrade),
-    finishTwins(stage, upgrade),
-  ]);
-  const twinned = (await upgrade.twinned?.(site)) ?? [];
-  const works = [...((await upgrade.fill?.(site)) ?? []), ...twinned];
-  await stopWorkers();
-  const before: unknown[] = [];
-  for (const work of works) before.push(await work.read());
-
-  await site.server.replace(TODAY, upgrade.settings?.(TODAY));
-
-  for (const [index, work] of works.entries()) {
-    await t.test(`keeps ${work.name}`, async () =>
-      assert.deepEqual(await work.read(), before[index]),
-    );
-  }
-  await takeOver();
-  await proceed();
-  for (const work of works) {
-    await t.test(`continues ${work.name}`, async () => {
-      const outcome = await work.finish();
-      if (twinned.includes(work)) assert.deepEqual(outcome, twins.get(work.name));
-    });
-  }
-}
-
-/** What does not depend on the work that a release has left. */
-export async function testRelease(t: TestContext, commit: ReleaseCommit): Promise<void> {
-  const release = await Release.build(aStage(t), commit);
-  await t.test("opens the data directory of the embedded PostgreSQL", () =>
-    upgradeEmbedded(release, commit),
-  );
-}
-
-async function openSite(stage: Stage, { commit, settings, hasFunctions = false }: Upgrade) {
-  const release = await Release.build(stage, commit);
-  const database = await anEmptyDatabaseConnection(stage);
-  const own = { DATABASE_URL: databaseUrl(database), ...settings?.(release.directory) };
-  const server = await release.server(own);
-  const environment = { BATON_ADDRESS: server.address, BATON_API_KEY: ADMIN_KEY };
-  const startTasks = (tree: string) =>
-    release.workerOf(tree, environment, "--queues=default,paused,limited");
-  const startFunctions = (tree: string, BATON_TEST_FUNCTIONS = "all") =>
-    release.workerOf(
-      tree,
-      {
-        ...environment,
-        BATON_TEST_FUNCTIONS,
-        BATON_TEST_FORM: isDurable || tree === TODAY ? "durable" : "workflow",
-      },
-      `--tasks=${programIn(tree, "functions-program.ts")}`,
-    );
-  const isDurable = isAtLeast(commit, "5405dd86");
-  const tasks = startTasks(release.directory);
-  const functions = hasFunctions ? startFunctions(release.directory) : undefined;
-  const connect = (sdk: typeof today) =>
-    release.client({ address: server.address, apiKey: ADMIN_KEY }, sdk);
-  let inUse = { tree: release.directory, sdk: release.sdk, client: connect(release.sdk) };
-  await eventually("the worker", async () =>
-    (await inUse.client.workers()).some(
-      (one) => one.state === "active" && one.tasks.includes("step"),
-    ),
-  );
-  const site: Site = {
-    ...{ stage, release, server },
-    client: following(() => inUse.client),
-    sdk: () => inUse.sdk,
-    baton: (...args) => release.commandOf(inUse.tree, environment, ...args),
+export function aSite(parts: Omit<Site, "client" | "baton" | "calls">): Site {
+  const { release, server } = parts;
+  return {
+    ...parts,
+    client: release.client({ address: server.address, apiKey: ADMIN_KEY }),
+    baton: (...args) => release.command(environmentOf(server), ...args),
     calls: (of) => release.calls().flatMap((call) => (call.of === of ? [call.value] : [])),
   };
-  /** Functions are drained, as the procedure says. The worker of the tasks is killed, so that the database has running jobs too. */
-  const stopWorkers = async (): Promise<void> => {
+}
+
+function environmentOf({ address }: Server): Readonly<Record<string, string>> {
+  return { BATON_ADDRESS: address, BATON_API_KEY: ADMIN_KEY };
+}
+
+/** @param form in which a second worker runs functions-program.ts, if there is one */
+export function startWorkers({ release, server }: Site, form?: "durable" | "workflow") {
+  const environment = environmentOf(server);
+  const tasks = release.worker(environment, "--queues=default,paused,limited");
+  const program = programIn(release.directory, "functions-program.ts");
+  const functions =
+    form && release.worker({ ...environment, BATON_TEST_FORM: form }, `--tasks=${program}`);
+  /** Functions are drained. The worker of the tasks is killed, so that the database has running jobs too. */
+  const stop = async (): Promise<void> => {
     await tasks.end("SIGKILL");
     await functions?.end("SIGTERM");
   };
-  const takeOver = async (): Promise<void> => {
-    inUse = { tree: TODAY, sdk: today, client: connect(today) };
-    release.voidHaltedCalls(tasks);
-    // The long lease of the killed worker has kept its jobs as they were while they were compared.
-    await query(database, `update baton.worker set lease_ms = 1000 where pid = ${tasks.pid}`);
-    startTasks(TODAY);
-    if (!hasFunctions) return;
-    startFunctions(TODAY, isDurable ? "all" : "ordinary");
-    if (!isDurable) startFunctions(await releaseTree("1a088bc9"), "others");
-  };
-  const proceed = async (): Promise<void> => {
-    release.proceed();
-    await skipDelays(database);
-  };
-  return { site, proceed, stopWorkers, takeOver };
+  return { tasks, stop };
 }
 
-/** Stands for whichever object is current at a call, also in the parts that a caller has taken from it before, such as `client.runs`. */
-function following<Target extends object>(current: () => Target): Target {
-  return new Proxy<Target>(Object.create(null), {
-    get(_first, name) {
-      const member = (): unknown => Reflect.get(current(), name);
-      if (typeof member() === "function")
-        return (...args: unknown[]): unknown => Reflect.apply(Object(member()), current(), args);
-      return member() instanceof Object ? following((): object => Object(member())) : member();
-    },
-  });
+/** Lets halted handlers return, and ends the delays of {@link LATER_MS}. */
+export function proceed({ release }: Site, database: pg.ClientConfig): Promise<void> {
+  release.proceed();
+  return execute(
+    database,
+    `create or replace function baton.clock() returns timestamptz language sql stable parallel safe
+       as $$ select now() + interval '${LATER_MS} ms' $$`,
+  );
 }
 
-/** The outcomes of the twinned work, by name, on a server that is not upgraded. */
-async function finishTwins(stage: Stage, upgrade: Upgrade): Promise<ReadonlyMap<string, unknown>> {
-  const outcomes = new Map<string, unknown>();
-  if (upgrade.twinned === undefined) return outcomes;
-  const { site, proceed } = await openSite(stage, upgrade);
-  const works = await upgrade.twinned(site);
-  await proceed();
-  for (const work of works) outcomes.set(work.name, (await work.finish()) ?? assert.fail());
-  return outcomes;
+/** A reference to a secret in a job's input. Up to release 0.5, such text was one. */
+export function secretIn(
+  { commit, release }: Pick<Site, "commit" | "release">,
+  name: string,
+): unknown {
+  return isAtLeast(commit, "0b5a27991") ? release.sdk.secret(name) : `\${secret.${name}}`;
 }
 
 /** Retries a run of the release. Today's server asks about all its effects, and the release's own would refuse needless answers. */
@@ -207,50 +133,37 @@ export async function eventually(
 }
 
 /** Answers `{"answer":42}`. @returns its URL */
-export async function aWebServer({ stage }: Site): Promise<string> {
-  const server = createServer((_request, response) => {
+export function aWebServer(site: Site): Promise<string> {
+  return listen(site, 0, (_request, response) => {
     response.setHeader("content-type", "application/json").end('{"answer":42}');
   });
+}
+
+/** Below the ports that systems hand out by themselves. */
+const FIRST_PORT = 21_400;
+const PORTS_PER_RELEASE = 2;
+
+/**
+ * Starts a web server whose URL a dump can contain, also in an encrypted channel. So each release has fixed ports, and a test waits while
+ * the same test of another run has them.
+ *
+ * @param number of the server among those of the release
+ * @returns its URL
+ */
+export async function listen(
+  { stage, commit }: Site,
+  number: 0 | 1,
+  answer: RequestListener,
+): Promise<string> {
+  const index = RELEASES.findIndex((one) => one.commit === commit);
+  const port = FIRST_PORT + index * PORTS_PER_RELEASE + number;
+  const server = createServer(answer);
   stage.after(() => server.close());
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const address = server.address();
-  assert(address instanceof Object);
-  return `http://127.0.0.1:${address.port}/`;
-}
-
-function skipDelays(database: pg.ClientConfig): Promise<void> {
-  return query(
-    database,
-    `create or replace function baton.clock() returns timestamptz language sql stable parallel safe
-       as $$ select now() + interval '${LATER_MS} ms' $$`,
+  await until(`port ${port} to be free`, 5 * WAIT_MS, () =>
+    once(server.listen(port, "127.0.0.1"), "listening").catch((error: unknown) => {
+      assert.partialDeepStrictEqual({ ...Object(error) }, { code: "EADDRINUSE" });
+      return undefined;
+    }),
   );
-}
-
-async function query(database: pg.ClientConfig, text: string): Promise<void> {
-  const client = new pg.Client(database);
-  await client.connect();
-  await client.query(text);
-  await client.end();
-}
-
-async function upgradeEmbedded(release: Release, commit: ReleaseCommit): Promise<void> {
-  const hasSecrets = commit !== "3ad186d";
-  const server = await release.server({
-    BATON_DATA_DIRECTORY: path.join(release.folder, "data"),
-    ...(hasSecrets && { BATON_METRICS_PORT: "off" }),
-  });
-  const client = release.client({ address: server.address });
-  await client.tasks.put({ name: "step" });
-  // Its key is a file in the data directory.
-  if (hasSecrets) await client.secrets.set("word", "kept whole", { tasks: [] });
-  const job = await client.enqueue("step", {
-    of: "embedded",
-    value: hasSecrets ? "${secret.word}" : "kept whole",
-  });
-
-  await server.replace(TODAY);
-  release.workerOf(TODAY, { BATON_ADDRESS: server.address });
-
-  await job.result({ timeoutMs: WAIT_MS });
-  assert.deepEqual(release.calls().at(-1), { of: "embedded", value: "kept whole" });
+  return `http://127.0.0.1:${port}/`;
 }
