@@ -40,6 +40,9 @@ export function emptyProject(folder: string, name: string): Project {
     npm_config_fund: "false",
     npm_config_prefer_offline: "true",
     npm_config_update_notifier: "false",
+    // As the manual tells users of pnpm.
+    pnpm_config_strict_dep_builds: "false",
+    pnpm_config_store_dir: join(folder, "store"),
   };
   return { cwd, env };
 }

@@ -29,7 +29,7 @@ describe("the light install", () => {
     folder = aDirectory(cleanup);
     tools = emptyProject(folder, "tools");
     tarballs = await packInto(tools, "light");
-    await run(tools, "npm", "install", "pnpm@10");
+    await run(tools, "npm", "install", "pnpm@12");
   });
 
   for (const { manager, add, again } of MANAGERS) {
@@ -43,10 +43,7 @@ describe("the light install", () => {
         const { cwd, env } = emptyProject(folder, manager);
         const PATH = `${tools.cwd}/node_modules/.bin:${env["PATH"]}`;
         const APP_DATABASE = databaseUrl(await aDatabaseConnection(cleanup));
-        project = {
-          cwd,
-          env: { ...env, PATH, APP_DATABASE, npm_config_store_dir: `${folder}/store` },
-        };
+        project = { cwd, env: { ...env, PATH, APP_DATABASE } };
         for (const file of ["test/install/light-program.ts", "examples/data/photo.png"])
           cpSync(path.join(ROOT, file), path.join(cwd, path.basename(file)));
         const [sdk = "", light] = tarballs;

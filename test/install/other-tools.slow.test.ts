@@ -36,13 +36,12 @@ describe("embedBaton", () => {
     folder = aDirectory(cleanup);
     const tools = emptyProject(folder, "tools");
     tarballs = await packInto(tools);
-    await run(tools, "npm", "install", "pnpm@10", "@yarnpkg/cli-dist@4");
+    await run(tools, "npm", "install", "pnpm@12", "@yarnpkg/cli-dist@4");
     const registry = await run(tools, "npm", "config", "get", "registry");
     env = {
       ...tools.env,
       PATH: `${tools.cwd}/node_modules/.bin:${tools.env["PATH"]}`,
       APP_DATABASE: databaseUrl(await aDatabaseConnection(cleanup)),
-      npm_config_store_dir: path.join(folder, "store"),
       YARN_GLOBAL_FOLDER: path.join(folder, "store"),
       YARN_NPM_REGISTRY_SERVER: registry,
       YARN_UNSAFE_HTTP_WHITELIST: new URL(registry).hostname,

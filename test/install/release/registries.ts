@@ -35,7 +35,7 @@ export async function someRegistries(
   podman: Podman,
 ): Promise<Registries> {
   const tools = emptyProject(aDirectory(stage), "registries");
-  await run(tools, "npm", "install", "verdaccio@6", "pnpm@10");
+  await run(tools, "npm", "install", "verdaccio@6", "pnpm@12");
   const python = pythonEnvironment({ packages: ["pypiserver==2.4.3", "passlib==1.7.4"] });
   const ports = await freePorts(3);
   const [npm = "", pypi = "", images = ""] = ports.map((port) => `127.0.0.1:${port}`);
