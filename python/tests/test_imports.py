@@ -13,6 +13,12 @@ PATHS = {
     ".".join(path.relative_to(SOURCE).with_suffix("").parts).removesuffix(".__init__"): path
     for path in SOURCE.glob("batonq/**/*.py")
 }
+HOMES = {
+    alias.name: node.module
+    for node in ast.parse(PATHS["batonq"].read_text()).body
+    if isinstance(node, ast.ImportFrom) and node.level
+    for alias in node.names
+}
 
 
 def imports_of(module):
@@ -24,7 +30,7 @@ def imports_of(module):
             base = package.rsplit(".", node.level - 1)[0] if node.level else None
             base = ".".join(filter(None, (base, node.module)))
             for name in (alias.name for alias in node.names):
-                inner = batonq._MODULES.get(name, name) if base == "batonq" else name
+                inner = HOMES.get(name, name) if base == "batonq" else name
                 yield f"{base}.{inner}" if f"{base}.{inner}" in PATHS else base
 
 
@@ -33,6 +39,14 @@ def test_no_imports_form_a_circle():
     graph = {module: set(imports_of(module)) for module in PATHS.keys() - {"batonq"}}
 
     graphlib.TopologicalSorter(graph).prepare()
+
+
+def test_a_producer_does_not_load_the_worker():
+    program = "import sys; from batonq import Client, task; Client; print(*sys.modules)"
+
+    loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
+
+    assert "batonq.client" in loaded and not {"batonq.worker.worker", "grpc"} & set(loaded)
 
 
 def test_the_core_of_functions_has_no_asyncio_or_clock():

@@ -5,9 +5,7 @@ import type { Option, OptionTable } from "../../packages/sdk/src/jobs/option.ts"
 const HEAD = `# Code generated from jobs/option-table.ts by npm run gen. DO NOT EDIT.
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from typing import Annotated, Literal, Required
-
-from typing_extensions import TypedDict
+from typing import Annotated, Literal, Required, TypedDict
 
 from ..duration import Duration
 `;

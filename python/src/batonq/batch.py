@@ -3,9 +3,7 @@
 import inspect
 from collections.abc import Awaitable, Callable
 from functools import cached_property, wraps
-from typing import Annotated, Any, Generic, Required, TypeVar, get_args, get_origin
-
-from typing_extensions import TypedDict
+from typing import Annotated, Any, Required, TypedDict, get_args, get_origin
 
 from .batch_source import gives_no_outcome
 from .context import JobContext, current_job
@@ -14,9 +12,6 @@ from .errors import BatonError, Fatal, refuse
 from .options import read_options
 from .signature import Signature, signature_of
 from .warn_once import warn_once
-
-In = TypeVar("In", default=Any)
-Out = TypeVar("Out", default=Any)
 
 _MISSING = "the handler returned without calling item.succeed(result) or item.fail(error)"
 _RETURNED = "a batch handler cannot return its results; call item.succeed(result) for each item"
@@ -44,7 +39,7 @@ def read_batch(task: str, given: object) -> dict[str, Any]:
         refuse(f'task "{task}": {error.message}; write it like {example}')
 
 
-class BatchItem(Generic[In, Out]):
+class BatchItem[In = Any, Out = Any]:
     """One job of a batch. It needs exactly one outcome, or its attempt fails."""
 
     def __init__(

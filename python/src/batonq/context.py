@@ -6,14 +6,12 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from contextvars import ContextVar
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol
 
 from .duration import Duration
 
 if TYPE_CHECKING:
     from .worker.chunks import StreamWriter
-
-R = TypeVar("R")
 
 
 @dataclass(frozen=True)
@@ -101,7 +99,7 @@ class JobContext(Protocol):
     async def aload_checkpoint(self) -> Any:
         """`load_checkpoint` for `async def` handlers."""
 
-    def transaction(
+    def transaction[R](
         self,
         name: str,
         begin: Callable[[], Any],
@@ -116,7 +114,7 @@ class JobContext(Protocol):
         """
         ...
 
-    def atransaction(
+    def atransaction[R](
         self,
         name: str,
         begin: Callable[[], Any],

@@ -6,16 +6,14 @@ the imports point one way, the client knows only these base classes.
 
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 from weakref import WeakValueDictionary
 
 from .gen.options import JobOptions, RunOptions
 from .signature import Signature
 
-R = TypeVar("R")
 
-
-class TaskDefinition(ABC, Generic[R]):
+class TaskDefinition[R](ABC):
     """A task that `@task` has made, whose result has the type `R`."""
 
     name: str
@@ -28,7 +26,7 @@ class TaskDefinition(ABC, Generic[R]):
         """What the server knows of the task, as REST takes it."""
 
 
-class WorkflowDefinition(ABC, Generic[R]):
+class WorkflowDefinition[R](ABC):
     """A durable function that `@durable` has made, whose output has the type `R`."""
 
     name: str
@@ -41,7 +39,7 @@ class WorkflowDefinition(ABC, Generic[R]):
 
 
 @dataclass(frozen=True)
-class Call(Generic[R]):
+class Call[R]:
     """A job that is not yet enqueued. `input` is its JSON value."""
 
     task: TaskDefinition[R]

@@ -3,9 +3,7 @@
 import os
 import re
 from collections.abc import Callable, Mapping
-from typing import Literal, NamedTuple
-
-from typing_extensions import TypedDict
+from typing import Literal, NamedTuple, TypedDict
 
 from .errors import refuse, shown
 from .gateway import Gateway, current_headers, read_gateway, with_credential

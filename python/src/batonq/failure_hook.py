@@ -4,9 +4,7 @@ import inspect
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import wraps
-from typing import Annotated, Any, Required
-
-from typing_extensions import TypedDict
+from typing import Annotated, Any, Required, TypedDict
 
 from .context import current_job
 from .duration import Duration

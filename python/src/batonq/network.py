@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable
 from contextlib import suppress
 from random import SystemRandom
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 from . import __version__
 from .errors import refuse
@@ -17,7 +17,6 @@ from .errors import refuse
 if TYPE_CHECKING:
     from ssl import SSLContext
 
-T = TypeVar("T")
 
 USER_AGENT = f"batonq/{__version__}"
 
@@ -26,7 +25,7 @@ _LOOPBACK = r"(.+\.)?localhost|127(\.\d+){3}|::1"
 RANDOM = SystemRandom()
 
 
-class Routes(Generic[T]):
+class Routes[T]:
     """One route for each server. They are tried in turn, from a random one."""
 
     def __init__(self, routes: Iterable[T]) -> None:

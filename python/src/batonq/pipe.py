@@ -10,9 +10,7 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from threading import get_ident
-from typing import Any, Generic, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 _CLOCK = getattr(time, "CLOCK_BOOTTIME", getattr(time, "CLOCK_MONOTONIC", 0))
 _HEAD_BYTES = 8
@@ -23,7 +21,7 @@ def now() -> float:
     return time.clock_gettime(_CLOCK)
 
 
-class Batcher(Generic[T]):
+class Batcher[T]:
     """Passes items from any thread to the running loop, in order and with few wake-ups."""
 
     def __init__(self, deliver: Callable[[list[T]], None]) -> None:

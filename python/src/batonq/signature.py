@@ -13,9 +13,7 @@ from copy import copy
 from functools import cached_property
 from inspect import Parameter
 from types import GenericAlias, SimpleNamespace
-from typing import Annotated, Any, NotRequired, get_args, get_origin, get_type_hints
-
-from typing_extensions import TypedDict
+from typing import Annotated, Any, NotRequired, TypedDict, get_args, get_origin, get_type_hints
 
 from .errors import BatonError, refuse
 from .json_text import not_json, to_json

@@ -8,22 +8,18 @@ from typing import (
     TYPE_CHECKING,
     Annotated,
     Any,
-    Generic,
     Literal,
-    ParamSpec,
     Protocol,
     Required,
     Self,
-    TypeVar,
+    TypedDict,
     Unpack,
     overload,
 )
 from weakref import WeakValueDictionary
 
-from typing_extensions import TypedDict
-
 from .app_events.declaration import Declaration, Starts, without_events
-from .batch import Batch, BatchItem, In, ItemSignature, Out, alone, read_batch
+from .batch import Batch, BatchItem, ItemSignature, alone, read_batch
 from .celery_names import missing_attribute
 from .definitions import DEFINED, Call, TaskDefinition
 from .discovery import source_of
@@ -38,11 +34,6 @@ from .signature import Signature
 
 if TYPE_CHECKING:
     from .client import AsyncClient, AsyncJobHandle, Client, JobHandle
-
-P = ParamSpec("P")
-R = TypeVar("R")
-Direct = TypeVar("Direct", default=Any)
-"""What a direct call returns: the result, or its coroutine."""
 
 
 class Rate(TypedDict, total=False):
@@ -119,7 +110,8 @@ _OF_CODE = {"fatal": None, "on_failure": None}
 _MAX_ATTEMPTS_DEFAULT = 10
 
 
-class Task(TaskDefinition[R], Generic[P, R, Direct]):
+# `Direct` is what a direct call returns: the result, or its coroutine.
+class Task[**P, R, Direct = Any](TaskDefinition[R]):
     """Made by `@task`. Calling it runs the function here and now."""
 
     _is_work = True
@@ -239,25 +231,25 @@ def _limit_of(given: dict[str, Any]) -> dict[str, Any]:
 
 class _Decorator(Protocol):
     @overload
-    def __call__(
+    def __call__[**P, R](
         self, function: Callable[P, Coroutine[Any, Any, R]], /
     ) -> Task[P, R, Coroutine[Any, Any, R]]: ...
     @overload
-    def __call__(self, function: Callable[P, R], /) -> Task[P, R, R]: ...
+    def __call__[**P, R](self, function: Callable[P, R], /) -> Task[P, R, R]: ...
 
 
 class _BatchDecorator(Protocol):
-    def __call__(
+    def __call__[In = Any, Out = Any](
         self, function: Callable[[list[BatchItem[In, Out]]], object], /
     ) -> Task[[In], Out]: ...
 
 
 @overload
-def task(
+def task[**P, R](
     function: Callable[P, Coroutine[Any, Any, R]], /, **options: Unpack[TaskOptions]
 ) -> Task[P, R, Coroutine[Any, Any, R]]: ...
 @overload
-def task(function: Callable[P, R], /, **options: Unpack[TaskOptions]) -> Task[P, R, R]: ...
+def task[**P, R](function: Callable[P, R], /, **options: Unpack[TaskOptions]) -> Task[P, R, R]: ...
 @overload
 def task(**options: Unpack[TaskOptions]) -> _Decorator: ...
 @overload

@@ -5,7 +5,7 @@ import math
 import os
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 from urllib.parse import quote
 
 from ..duration import Duration
@@ -26,8 +26,6 @@ from .http.shared_requests import SharedRequests
 from .http.transport import Request, Transport, in_doubt
 from .http.waits import Wait
 from .settings import ClientOptions, Settings
-
-T = TypeVar("T")
 
 _CACHE_SECONDS = 10
 
@@ -190,7 +188,7 @@ def wait_of(timeout: Duration | None, missing: str, details: Mapping[str, Any]) 
     return Wait(ms / 1_000, BatonError("deadline_exceeded", message, {**details, "timeoutMs": ms}))
 
 
-async def defining(send: Callable[[], Awaitable[T]], define: Callable[[], Awaitable[bool]]) -> T:
+async def defining[T](send: Callable[[], Awaitable[T]], define: Callable[[], Awaitable[bool]]) -> T:
     """Calls `send`. If the server lacks the task or workflow, calls `define` and sends again.
 
     `define` returns False if it has no definition to register, and the error is then raised.

@@ -3,10 +3,8 @@
 import re
 from collections.abc import AsyncGenerator, Sequence
 from datetime import datetime
-from typing import Annotated, Any, Literal, NamedTuple
+from typing import Annotated, Any, Literal, NamedTuple, TypedDict
 from urllib.parse import urlencode
-
-from typing_extensions import TypedDict
 
 from ..app_events.declaration import StartOptions, read_entry
 from ..definitions import TaskDefinition, WorkflowDefinition

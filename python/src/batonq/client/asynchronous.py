@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncGenerator, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, Self, Unpack
 
 from . import app_events, jobs, management, repairs, runs, schedules
 from .api import Api
@@ -28,8 +28,6 @@ if TYPE_CHECKING:
     from ..schedule import ScheduleOptions
     from .settings import ClientOptions
 
-R = TypeVar("R", default=Any)
-
 
 class AsyncClient:
     """`Client` for asyncio. Any number of event loops can share it.
@@ -48,7 +46,7 @@ class AsyncClient:
         self.app_events: AsyncAppEvents = AsyncAppEvents(self._api)
         self.bulk_changes: AsyncBulkChanges = AsyncBulkChanges(self._api)
 
-    async def enqueue(
+    async def enqueue[R = Any](
         self,
         task: TaskDefinition[R] | str,
         input: Any = None,
@@ -62,7 +60,7 @@ class AsyncClient:
         """
         return AsyncJobHandle(await jobs.enqueue(self._api, task, input, options, tx))
 
-    async def enqueue_many(
+    async def enqueue_many[R = Any](
         self, calls: Iterable[Call[R]], *, tx: Any = ...
     ) -> list[AsyncJobHandle[R]]:
         """Submits up to 10,000 results of `task.prepare(...)`: all or none, in order.
@@ -95,11 +93,11 @@ class AsyncClient:
         """Removes a past problem from `risks()`. Its jobs and runs can then expire."""
         await management.dismiss_risk(self._api, kind, filter)
 
-    def job(self, id: str, task: TaskDefinition[R] | None = None) -> AsyncJobHandle[R]:
+    def job[R = Any](self, id: str, task: TaskDefinition[R] | None = None) -> AsyncJobHandle[R]:
         """Returns the handle of a known id. With its task, the result has that task's type."""
         return AsyncJobHandle(jobs.RemoteJob(self._api, id, task.signature if task else None))
 
-    async def find_job(
+    async def find_job[R = Any](
         self, task: TaskDefinition[R] | str, **key: Unpack[JobKey]
     ) -> AsyncJobHandle[R] | None:
         """Returns the job of a task that holds a key, or None.
@@ -120,7 +118,7 @@ class AsyncClient:
         self.close()
 
 
-class AsyncJobHandle(Handle, Generic[R]):
+class AsyncJobHandle[R = Any](Handle):
     """The handle of a job. Its waiting methods survive server outages of up to 5 minutes."""
 
     def __init__(self, remote: jobs.RemoteJob) -> None:
@@ -235,7 +233,7 @@ class AsyncRuns:
     def __init__(self, api: Api) -> None:
         self._api = api
 
-    async def start(
+    async def start[R = Any](
         self,
         workflow: WorkflowDefinition[R] | str,
         input: Any = None,
@@ -249,7 +247,9 @@ class AsyncRuns:
         """
         return AsyncRunHandle(await runs.start(self._api, workflow, input, options, tx))
 
-    def handle(self, id: str, workflow: WorkflowDefinition[R] | None = None) -> AsyncRunHandle[R]:
+    def handle[R = Any](
+        self, id: str, workflow: WorkflowDefinition[R] | None = None
+    ) -> AsyncRunHandle[R]:
         """Returns the handle of a known id. With its workflow, the result has that type."""
         return AsyncRunHandle(
             runs.RemoteRun(self._api, id, workflow.signature if workflow else None)
@@ -286,7 +286,7 @@ class AsyncRuns:
         return await management.delete_runs(self._api, filter, dry_run)
 
 
-class AsyncRunHandle(Handle, Generic[R]):
+class AsyncRunHandle[R = Any](Handle):
     """The handle of a run. Its waiting methods survive server outages of up to 5 minutes."""
 
     def __init__(self, remote: runs.RemoteRun) -> None:

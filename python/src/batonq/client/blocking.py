@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, Self, Unpack
 
 from . import app_events, jobs, management, repairs, runs, schedules
 from .api import Api
@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ..schedule import ScheduleOptions
     from .settings import ClientOptions
 
-R = TypeVar("R", default=Any)
-
 
 class Client:
     """Connects on its first call. Threads and forked processes can share it.
@@ -47,7 +45,7 @@ class Client:
         self.app_events: AppEvents = AppEvents(self._api)
         self.bulk_changes: BulkChanges = BulkChanges(self._api)
 
-    def enqueue(
+    def enqueue[R = Any](
         self,
         task: TaskDefinition[R] | str,
         input: Any = None,
@@ -61,7 +59,9 @@ class Client:
         """
         return JobHandle(block(jobs.enqueue(self._api, task, input, options, tx)))
 
-    def enqueue_many(self, calls: Iterable[Call[R]], *, tx: Any = ...) -> list[JobHandle[R]]:
+    def enqueue_many[R = Any](
+        self, calls: Iterable[Call[R]], *, tx: Any = ...
+    ) -> list[JobHandle[R]]:
         """Submits up to 10,000 results of `task.prepare(...)`: all or none, in order.
 
         With `tx`, it writes to the outbox, and Baton accepts or refuses each by itself.
@@ -92,11 +92,13 @@ class Client:
         """Removes a past problem from `risks()`. Its jobs and runs can then expire."""
         block(management.dismiss_risk(self._api, kind, filter))
 
-    def job(self, id: str, task: TaskDefinition[R] | None = None) -> JobHandle[R]:
+    def job[R = Any](self, id: str, task: TaskDefinition[R] | None = None) -> JobHandle[R]:
         """Returns the handle of a known id. With its task, the result has that task's type."""
         return JobHandle(jobs.RemoteJob(self._api, id, task.signature if task else None))
 
-    def find_job(self, task: TaskDefinition[R] | str, **key: Unpack[JobKey]) -> JobHandle[R] | None:
+    def find_job[R = Any](
+        self, task: TaskDefinition[R] | str, **key: Unpack[JobKey]
+    ) -> JobHandle[R] | None:
         """Returns the job of a task that holds a key, or None.
 
         Only an `idempotency_key` also finds a finished job.
@@ -115,7 +117,7 @@ class Client:
         self.close()
 
 
-class JobHandle(Handle, Generic[R]):
+class JobHandle[R = Any](Handle):
     """The handle of a job. Its waiting methods survive server outages of up to 5 minutes."""
 
     def __init__(self, remote: jobs.RemoteJob) -> None:
@@ -230,7 +232,7 @@ class Runs:
     def __init__(self, api: Api) -> None:
         self._api = api
 
-    def start(
+    def start[R = Any](
         self,
         workflow: WorkflowDefinition[R] | str,
         input: Any = None,
@@ -244,7 +246,9 @@ class Runs:
         """
         return RunHandle(block(runs.start(self._api, workflow, input, options, tx)))
 
-    def handle(self, id: str, workflow: WorkflowDefinition[R] | None = None) -> RunHandle[R]:
+    def handle[R = Any](
+        self, id: str, workflow: WorkflowDefinition[R] | None = None
+    ) -> RunHandle[R]:
         """Returns the handle of a known id. With its workflow, the result has that type."""
         return RunHandle(runs.RemoteRun(self._api, id, workflow.signature if workflow else None))
 
@@ -279,7 +283,7 @@ class Runs:
         return block(management.delete_runs(self._api, filter, dry_run))
 
 
-class RunHandle(Handle, Generic[R]):
+class RunHandle[R = Any](Handle):
     """The handle of a run. Its waiting methods survive server outages of up to 5 minutes."""
 
     def __init__(self, remote: runs.RemoteRun) -> None:

@@ -2,10 +2,8 @@
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from typing import Any, Literal, NamedTuple
+from typing import Any, Literal, NamedTuple, TypedDict
 from urllib.parse import urlencode
-
-from typing_extensions import TypedDict
 
 from ..definitions import TaskDefinition
 from ..duration import Duration

@@ -1,7 +1,7 @@
 """The operations on schedules that a program makes while it runs."""
 
 from collections.abc import Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from ..definitions import TaskDefinition, WorkflowDefinition
 from ..errors import BatonError
@@ -15,7 +15,7 @@ from .http.transport import Request
 from .submissions import workflow_name
 from .views import Schedule, view_of
 
-Target: TypeAlias = TaskDefinition[Any] | WorkflowDefinition[Any] | str
+type Target = TaskDefinition[Any] | WorkflowDefinition[Any] | str
 
 
 async def put(api: Api, name: str, target: Target, options: Mapping[str, Any]) -> Schedule:

@@ -4,7 +4,7 @@ import json
 import re
 from collections.abc import Mapping, Sequence
 from inspect import iscoroutinefunction
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal
 
 from ..errors import refuse
 from .api import Api
@@ -15,8 +15,6 @@ from .outbox_proof import proof_of
 from .remote import Remote
 from .settings import Settings
 from .submissions import Submission
-
-R = TypeVar("R", bound=Remote)
 
 # Detects autocommit with any driver: the insert checks that it has the same transaction id as this
 # earlier statement, which is true only inside a transaction.
@@ -81,7 +79,7 @@ class Transaction:
             return cursor.fetchone()
 
 
-async def submit_in(
+async def submit_in[R: Remote](
     tx: Any, api: Api, kind: type[R], submissions: Sequence[Submission], targets: Sequence[object]
 ) -> list[R]:
     """`targets` has the task or workflow of each submission, or its name."""

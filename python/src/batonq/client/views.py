@@ -5,13 +5,11 @@ from collections.abc import Callable
 from datetime import datetime
 from functools import cache
 from types import UnionType
-from typing import Any, Literal, NamedTuple, TypeVar, Union, get_args, get_origin
+from typing import Any, Literal, NamedTuple, Union, get_args, get_origin
 
 from ..errors import BatonError
 from ..typed.restoring import without_marks
 from ..typed.shape import OWN_TAGS
-
-View = TypeVar("View")
 
 JobState = Literal["waiting", "scheduled", "queued", "running", "succeeded", "dead", "cancelled"]
 
@@ -224,7 +222,7 @@ def _traceback(error: Failure | None) -> RemoteTraceback | None:
     return RemoteTraceback(f"\n{error.stack}") if error and error.stack else None
 
 
-def view_of(kind: type[View], json: Any) -> View:
+def view_of[View](kind: type[View], json: Any) -> View:
     """Reads the fields that the view declares. A newer server may send more."""
     view: View = _reader(kind)(json)  # type: ignore[arg-type]
     return view

@@ -5,7 +5,7 @@ import socket
 from collections.abc import Callable
 from inspect import iscoroutinefunction
 from traceback import format_exception
-from typing import Any
+from typing import Any, TypedDict
 
 from asgiref.sync import sync_to_async
 from django.tasks.base import TaskContext, TaskError, TaskResultStatus
@@ -13,7 +13,6 @@ from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
 from django.utils.json import normalize_json
 from pydantic import with_config
-from typing_extensions import TypedDict
 
 from ..client.remote import OUTBOX_PREFIX
 from ..context import current_job

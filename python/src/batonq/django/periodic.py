@@ -1,7 +1,7 @@
 """Schedules in the project's time zone."""
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, TypeVar, Unpack
+from typing import Any, Unpack
 
 from django.conf import settings
 
@@ -9,10 +9,8 @@ from ..errors import refuse, shown
 from ..schedule import ScheduleOptions
 from .settings import has_backend
 
-T = TypeVar("T")
 
-
-def periodic(
+def periodic[T](
     *,
     name: str | None = None,
     args: Sequence[Any] = (),

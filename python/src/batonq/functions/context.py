@@ -14,18 +14,13 @@ from functools import cached_property
 from inspect import isawaitable, iscoroutinefunction
 from typing import (
     Any,
-    Generic,
     Literal,
     NamedTuple,
     NoReturn,
-    TypeVar,
-    TypeVarTuple,
     Unpack,
     overload,
 )
 from uuid import UUID, uuid4
-
-from typing_extensions import is_typeddict
 
 from ..client.submissions import Key
 from ..client.views import SentMessage
@@ -49,10 +44,6 @@ from .specs import ApprovalOptions, Compensation, StepOptions, UndoByKey, Workfl
 from .step_future import StepFuture
 from .workflow import RunCall, Workflow
 
-R = TypeVar("R", default=Any)
-Fallback = TypeVar("Fallback", default=NoReturn)
-Args = TypeVarTuple("Args")
-
 _FAIL: Any = object()
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
@@ -72,7 +63,7 @@ class Approval(NamedTuple):
 
 
 @dataclass(frozen=True)
-class ReceivedMessage(Generic[R]):
+class ReceivedMessage[R = Any]:
     """A message or signal."""
 
     payload: R
@@ -117,7 +108,7 @@ class WorkflowContext:
         return self._steps.is_replaying
 
     @overload
-    def step(
+    def step[*Args, R = Any](
         self,
         name: str,
         code: Callable[[Unpack[Args]], Awaitable[R]],
@@ -128,7 +119,7 @@ class WorkflowContext:
         **options: Unpack[StepOptions],
     ) -> StepFuture[R]: ...
     @overload
-    def step(
+    def step[*Args, R = Any](
         self,
         name: str,
         code: Callable[[Unpack[Args]], R],
@@ -138,7 +129,7 @@ class WorkflowContext:
         compensate: Compensation[R] | None = None,
         **options: Unpack[StepOptions],
     ) -> StepFuture[R]: ...
-    def step(
+    def step[*Args](
         self,
         name: str,
         code: Any,
@@ -160,7 +151,7 @@ class WorkflowContext:
             _warn_of_unused_attempts(code, options.get("max_attempts", 1))
         return self._act(name, Spec("step", work, result, undo), idempotent)
 
-    def transaction(
+    def transaction[*Args, R = Any](
         self,
         name: str,
         begin: Callable[[], Any],
@@ -190,7 +181,7 @@ class WorkflowContext:
             spec.undo = specs.undo_of(UndoByKey(undo), work)
         return self._create(name, spec)
 
-    def call(
+    def call[R = Any](
         self,
         name: str,
         target: Call[R] | RunCall[R] | Task[..., R] | Workflow[..., R] | WorkflowName | str,
@@ -244,7 +235,7 @@ class WorkflowContext:
             wait = {"forMs": for_ms}
         return self._create(name, Spec("sleep", self._request(wait=wait), for_ms=for_ms))
 
-    def wait_for(
+    def wait_for[R = Any, Fallback = NoReturn](
         self,
         signal: str,
         *,
@@ -258,7 +249,7 @@ class WorkflowContext:
         """
         return self._listen(signal, returns, timeout, on_timeout, None)
 
-    def receive(
+    def receive[R = Any, Fallback = NoReturn](
         self,
         name: str,
         *,
@@ -307,7 +298,7 @@ class WorkflowContext:
         spec.wrap = lambda _, sent: sent and SentMessage(sent["runId"], bool(sent.get("isStarted")))
         return self._create(name, spec)
 
-    def ask(
+    def ask[R = Any](
         self,
         name: str,
         to: Key | str,
@@ -322,7 +313,7 @@ class WorkflowContext:
         request = self._addressed(to, timeout, name=message, payload=with_classes(payload), id=id)
         return self._create(name, Spec("ask", request, self._payload_type(name, returns)))
 
-    def join(
+    def join[R = Any](
         self,
         name: str,
         run: Key | str,
@@ -363,7 +354,7 @@ class WorkflowContext:
             refuse(f"keep of race {name} must list keys of its branches, got {shown(keep)}")
         return await self._steps.race(checked_name(name), branches, keep)
 
-    async def cleanup(self, code: Callable[[], Awaitable[R]]) -> R:
+    async def cleanup[R = Any](self, code: Callable[[], Awaitable[R]]) -> R:
         """Runs steps that neither a stop nor a cancelled task interrupts, for `finally`.
 
         `await ctx.cleanup(lambda: ctx.step("unlock", unlock))`
@@ -430,7 +421,8 @@ class WorkflowContext:
         return self._steps.start_step(f"signal:{signal}", spec)
 
     def _payload_type(self, name: str, returns: Any) -> ResultType:
-        result = result_type(nested(returns) if is_typeddict(returns) else returns)
+        # `typing.is_typeddict` does not know the TypedDict of typing_extensions.
+        result = result_type(nested(returns) if hasattr(returns, "__required_keys__") else returns)
         if result.shape.is_composed:
             require_unambiguous(f"the wait for {name}", result.shape)
         return result

@@ -3,20 +3,20 @@
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, Concatenate, Protocol, Unpack, overload
 
-from .workflow import DurableOptions, P, R, Workflow
+from .workflow import DurableOptions, Workflow
 
 if TYPE_CHECKING:
     from .context import WorkflowContext
 
 
 class _Decorator(Protocol):
-    def __call__(
+    def __call__[**P, R](
         self, function: "Callable[Concatenate[WorkflowContext, P], Awaitable[R]]", /
     ) -> Workflow[P, R]: ...
 
 
 @overload
-def durable(
+def durable[**P, R](
     function: "Callable[Concatenate[WorkflowContext, P], Awaitable[R]]",
     /,
     **options: Unpack[DurableOptions],

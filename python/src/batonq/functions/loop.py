@@ -11,12 +11,10 @@ from collections import deque
 from collections.abc import AsyncGenerator, Callable, Generator
 from contextvars import Context
 from types import FrameType
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from .combinators import is_cancel_poll, is_of_as_completed, outer_of
 from .failures import SHARED_ADVICE, StepFailed, is_stop
-
-T = TypeVar("T")
 
 #: The most callbacks between two records. It ends a busy loop over `asyncio.sleep(0)`, which would
 #: block the worker.
@@ -28,7 +26,7 @@ _CANCELS_MAX = 100
 _unstoppable: list[asyncio.Task[Any]] = []
 
 
-class _Watched(asyncio.Future[T]):
+class _Watched[T](asyncio.Future[T]):
     """Has the same hash in each replay, so the sets of `asyncio.wait` keep their order."""
 
     _hash: int
@@ -65,7 +63,7 @@ class _Watched(asyncio.Future[T]):
         return super().__await__()
 
 
-class OrderedFuture(_Watched[T]):
+class OrderedFuture[T](_Watched[T]):
     """A future of a function."""
 
     def __init__(self, loop: ReplayLoop) -> None:

@@ -1,9 +1,7 @@
 """Sets with a fixed order, for a run's input. A plain set's order differs between processes."""
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, TypeVar
-
-C = TypeVar("C", bound=type)
+from typing import Any
 
 _OPERATORS = [f"__{side}{name}__" for side in ("", "r") for name in ("and", "or", "sub", "xor")]
 _METHODS = ["copy", "difference", "intersection", "symmetric_difference", "union"]
@@ -13,7 +11,7 @@ def _in_order(items: Iterable[Any]) -> Iterator[Any]:
     return iter(sorted(items, key=lambda one: (0, one) if type(one) is int else (1, repr(one))))
 
 
-def _deriving_its_like(kind: C) -> C:
+def _deriving_its_like[C: type](kind: C) -> C:
     """Makes copies and set operations return `kind`, where Python would return a plain set."""
 
     def keeping_order(method: Callable[..., Any]) -> Callable[..., Any]:

@@ -4,9 +4,7 @@ import inspect
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Annotated, Any, Generic, TypeVar
-
-from typing_extensions import TypedDict
+from typing import Annotated, Any, TypedDict
 
 from ..client.submissions import Key, ask_for_exact_result, workflow_name
 from ..definitions import Call
@@ -22,8 +20,6 @@ from ..tasks import Breaker, Rate, Task, with_breaker
 from .core.step import Code, Request, Spec, UndoCall, UndoCode
 from .results import UNTYPED, ResultType
 from .workflow import RunCall, Workflow
-
-R = TypeVar("R")
 
 #: Leaves room for a repetition's number and `.compensate` within the server's limit of 200.
 _NAME_CHARACTERS_MAX = 160
@@ -95,14 +91,14 @@ class UndoByKey:
 
 
 @dataclass(frozen=True)
-class UndoByCall(Generic[R]):
+class UndoByCall[R]:
     """A compensation by a task or workflow. `input` makes its JSON input of the step's result."""
 
     target: Target
     input: Callable[[R], object]
 
 
-Compensation = Callable[[R], object] | UndoByKey | UndoByCall[R]
+type Compensation[R] = Callable[[R], object] | UndoByKey | UndoByCall[R]
 
 
 def checked_name(name: object) -> str:

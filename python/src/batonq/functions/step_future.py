@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Generator
-from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal
 
 from ..typed.misreading import Misread
 from .core.history import Recorded
@@ -12,8 +12,6 @@ from .core.replay import Replay
 from .core.step import Spec, Step
 from .failures import StepFailed
 from .loop import OrderedFuture, ReplayLoop
-
-T = TypeVar("T")
 
 #: `release`: a callback is removed, as when `asyncio.wait` returns. `resume`: an `await` is over.
 Use = Literal["await", "callback", "release", "result", "resume"]
@@ -67,17 +65,17 @@ class FutureStep(Step):
 
 if TYPE_CHECKING:
     # `create_task` takes steps, and is declared to take only coroutines.
-    class _TaskArgument(Coroutine[Any, Any, T]):
+    class _TaskArgument[T](Coroutine[Any, Any, T]):
         def send(self, value: Any, /) -> Any: ...
         def throw(self, *error: Any) -> Any: ...
 
 else:
 
-    class _TaskArgument(Generic[T]):
+    class _TaskArgument[T]:
         pass
 
 
-class StepFuture(OrderedFuture[T], _TaskArgument[T]):
+class StepFuture[T](OrderedFuture[T], _TaskArgument[T]):
     """A step that has started. Use it like an `asyncio.Task`."""
 
     def __init__(self, loop: ReplayLoop, step: FutureStep) -> None:

@@ -8,16 +8,12 @@ from typing import (
     TYPE_CHECKING,
     Annotated,
     Any,
-    Generic,
     Literal,
-    ParamSpec,
     Required,
     Self,
-    TypeVar,
+    TypedDict,
     Unpack,
 )
-
-from typing_extensions import TypedDict
 
 from ..app_events.declaration import CancelOn, Declaration, SignalOn, Starts, without_events
 from ..definitions import WorkflowDefinition
@@ -31,8 +27,6 @@ from ..signature import Signature, signature_of
 if TYPE_CHECKING:
     from ..client import AsyncClient, AsyncRunHandle, Client, RunHandle
 
-P = ParamSpec("P")
-R = TypeVar("R")
 
 #: The default timeout of a step, so that a step which succeeds after a cancel is still recorded.
 _CANCEL_GRACE_MS = 3_600_000
@@ -78,7 +72,7 @@ class DurableOptions(_DefinitionOptions, FunctionJobOptions, total=False):
 
 
 @dataclass(frozen=True)
-class RunCall(Generic[R]):
+class RunCall[R]:
     """A run that is not yet started. `input` is its JSON value."""
 
     workflow: "Workflow[..., R]"
@@ -86,7 +80,7 @@ class RunCall(Generic[R]):
     options: RunOptions
 
 
-class Workflow(WorkflowDefinition[R], Generic[P, R]):
+class Workflow[**P, R](WorkflowDefinition[R]):
     """A durable function, made by `@durable`."""
 
     _is_work = True

@@ -1,9 +1,7 @@
 # Code generated from jobs/option-table.ts by npm run gen. DO NOT EDIT.
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from typing import Annotated, Literal, Required
-
-from typing_extensions import TypedDict
+from typing import Annotated, Literal, Required, TypedDict
 
 from ..duration import Duration
 

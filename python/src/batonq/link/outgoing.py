@@ -3,15 +3,11 @@
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
-from typing import Generic, TypeVar
 
 from google.protobuf.message import Message
 
 from ..gen import wire
 from .outcomes import BATCH_BYTES_MAX, BATCH_MAX, Fence, OutcomeQueue
-
-M = TypeVar("M", bound=Message)
-Request = TypeVar("Request", wire.Checkpoint, wire.StreamAppend)
 
 STALE = ("stale_lease", "this worker no longer holds the attempt")
 _LOG_BYTES_MAX = 32 * 1024 * 1024
@@ -19,7 +15,7 @@ _LOG_LINE_BYTES = 500
 """The approximate memory overhead of a buffered log line, in addition to its text."""
 
 
-class Requests(Generic[Request]):
+class Requests[Request: (wire.Checkpoint, wire.StreamAppend)]:
     """Checkpoints by fence, or appends by writer. Each is sent again until it is acknowledged."""
 
     def __init__(self) -> None:
@@ -120,7 +116,7 @@ class Outgoing:
         return logs
 
 
-def _batches(items: Iterable[M]) -> Iterator[list[M]]:
+def _batches[M: Message](items: Iterable[M]) -> Iterator[list[M]]:
     """Splits items into small messages, because a large message would delay the next heartbeat."""
     batch: list[M] = []
     size = 0

@@ -3,7 +3,7 @@
 import inspect
 from collections.abc import Iterable
 from contextvars import copy_context
-from typing import Any, TypeVar
+from typing import Any
 
 from ..batch import BatchItem, call_handler
 from ..context import CURRENT_JOB
@@ -14,11 +14,8 @@ from ..worker.held_batch import item_of
 from .eager import _leased, _wait_for
 from .eager_job import EagerJob
 
-In = TypeVar("In")
-Out = TypeVar("Out")
 
-
-def run_batch(task: Task[[In], Out], inputs: Iterable[In]) -> list[Out | Exception]:
+def run_batch[In, Out](task: Task[[In], Out], inputs: Iterable[In]) -> list[Out | Exception]:
     """Calls the handler once, without a server. Returns the result or the error of each input."""
     handler = task._batch_handler or refuse(f'task "{task.name}" has no batch; call it')
     items: list[BatchItem] = []

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
 from datetime import UTC, datetime
 from functools import wraps
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from ..client.api import new_id
 from ..client.http.connection import Response
@@ -29,8 +29,6 @@ from ..values import escape, open_payload
 from ..worker.handler import JSON_TYPES, arguments_of, result_json
 from ..worker.outcome import is_refusal, outcome_of_error
 from .eager_job import EagerJob
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 _JOBS_KEPT_MAX = 10_000
 _SNOOZES_MAX = 100
@@ -55,7 +53,7 @@ class _Eager:
     def __exit__(self, *_: object) -> None:
         SUBSTITUTES.remove(self._answer)
 
-    def __call__(self, function: F) -> F:
+    def __call__[F: Callable[..., Any]](self, function: F) -> F:
         def blocking(*args: Any, **kwargs: Any) -> Any:
             with eager():
                 return function(*args, **kwargs)

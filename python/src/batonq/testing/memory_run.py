@@ -17,7 +17,7 @@ from contextvars import copy_context
 from dataclasses import replace
 from datetime import datetime
 from difflib import get_close_matches
-from typing import Any, Generic, Literal, NamedTuple, NoReturn, TypeVar, cast
+from typing import Any, Literal, NamedTuple, NoReturn, cast
 from uuid import uuid4
 
 from ..duration import Duration
@@ -41,7 +41,6 @@ from .memory_history import MemoryHistory
 from .memory_job import MemoryJob
 from .step_effects import unresolved_steps
 
-R = TypeVar("R")
 Mock = Callable[..., Any]
 
 #: How often a function may continue as new without waiting. An endless loop would hang the test.
@@ -69,7 +68,7 @@ class RunError(NamedTuple):
     message: str
 
 
-class MemoryRun(Generic[R]):
+class MemoryRun[R]:
     """A run without a server: `MemoryRun(order.prepare(7), steps={"charge": lambda _: "ok"})`.
 
     The constructor and each command return when the function has ended or only waits. They raise

@@ -10,7 +10,6 @@ import json
 import logging
 import math
 from collections.abc import Callable
-from typing import TypeVar
 
 from google.protobuf.message import Message
 
@@ -24,8 +23,6 @@ from .activation import FUNCTION_PREFIX
 from .attempt import Attempt
 from .handler import JSON_TYPES
 from .outcome import Ended
-
-T = TypeVar("T")
 
 _OF_PAYLOAD = ("payload_too_large", "malformed_json", "opaque_value")
 _LASTING = ("value_unreadable", "value_not_found")
@@ -116,7 +113,7 @@ class AttemptValues:
             return payload
         return await self.patiently(lambda _: open_payload(payload, self, self._codec))
 
-    async def patiently(self, work: Callable[[Sealer], T]) -> T:
+    async def patiently[T](self, work: Callable[[Sealer], T]) -> T:
         """Runs `work` in a thread, and retries it through outages of the server or the codec."""
         while True:
             try:

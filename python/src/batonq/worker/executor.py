@@ -9,13 +9,10 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextvars import copy_context
 from functools import partial
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from ..context import CURRENT_JOB, JobContext
 from ..warn_once import warn_once
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 _JOB_OF_CALL: dict[Future[Any], JobContext] = {}
 """The job of each executor call that has not ended yet."""
@@ -27,7 +24,9 @@ class JobExecutor(ThreadPoolExecutor):
     def __init__(self) -> None:
         super().__init__(thread_name_prefix="asyncio")
 
-    def submit(self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
+    def submit[**P, T](
+        self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs
+    ) -> Future[T]:
         # `run_in_executor` passes no context. Without the handler's, an enqueue in the thread has
         # no automatic idempotency key, so a retry repeats it. Threads serve many jobs, so each call
         # gets its own copy.

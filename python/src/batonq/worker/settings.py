@@ -6,9 +6,7 @@ import socket
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from types import ModuleType
-from typing import Annotated, Any, Literal
-
-from typing_extensions import TypedDict
+from typing import Annotated, Any, Literal, TypedDict
 
 from ..app_events.subscriptions import Subscriptions
 from ..client.defaults import worker_options

@@ -8,11 +8,9 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from queue import SimpleQueue
-from typing import Any, TypeVar
+from typing import Any
 
 from ..pipe import Batcher
-
-T = TypeVar("T")
 
 
 class Abandoned(BaseException):
@@ -46,7 +44,7 @@ class Threads:
         self._idle_count = given_count
         self._abandoned: list[threading.Thread] = []
 
-    async def run(
+    async def run[T](
         self,
         function: Callable[[], T],
         interrupters: list[Callable[[], object]] | None = None,

@@ -4,12 +4,9 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from socket import SHUT_RDWR, socket
-from typing import TypeVar
 
 from .driver import RECEIVE_BYTES
 from .pool import IDLE_CONNECTIONS_MAX
-
-T = TypeVar("T")
 
 
 class AsyncioDriver:
@@ -28,7 +25,7 @@ class AsyncioDriver:
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
-    async def offload(self, blocking: Callable[[], T]) -> T:
+    async def offload[T](self, blocking: Callable[[], T]) -> T:
         return await asyncio.to_thread(blocking)
 
     def turn(self) -> asyncio.Semaphore:
@@ -60,7 +57,7 @@ class _Event(asyncio.Future[None]):
         return self.done()
 
 
-async def _within(sock: socket, seconds: float, operation: Awaitable[T]) -> T:
+async def _within[T](sock: socket, seconds: float, operation: Awaitable[T]) -> T:
     is_late = False
 
     def interrupt() -> None:

@@ -7,13 +7,10 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from socket import AF_INET, AF_INET6, IPPROTO_TCP, SHUT_RDWR, TCP_NODELAY, socket
-from typing import TypeVar
 
 from httptools import HttpParserError, HttpParserUpgrade, HttpResponseParser
 
 from .driver import RECEIVE_BYTES, Driver
-
-T = TypeVar("T")
 
 # Servers keep an idle connection for 72 s, and many proxies for 60 s.
 _IDLE_SECONDS_MAX = 50
@@ -157,7 +154,7 @@ class TlsConnection(Connection):
     async def _receive(self, deadline: float) -> bytes:
         return _unless_closed(await self._pump(lambda: self._tls.read(RECEIVE_BYTES), deadline))
 
-    async def _pump(self, step: Callable[[], T], deadline: float) -> T:
+    async def _pump[T](self, step: Callable[[], T], deadline: float) -> T:
         while True:
             try:
                 return step()

@@ -8,9 +8,7 @@ import time
 from collections.abc import AsyncGenerator, Callable, Coroutine, Generator
 from contextlib import AbstractAsyncContextManager, nullcontext
 from socket import socket
-from typing import Any, Protocol, TypeVar, cast
-
-T = TypeVar("T")
+from typing import Any, Protocol, cast
 
 RECEIVE_BYTES = 64 * 1024
 
@@ -24,7 +22,7 @@ class Driver(Protocol):
 
     async def sleep(self, seconds: float) -> None: ...
 
-    async def offload(self, blocking: Callable[[], T]) -> T: ...
+    async def offload[T](self, blocking: Callable[[], T]) -> T: ...
 
     def turn(self) -> AbstractAsyncContextManager[None]:
         """Limits the number of concurrent calls."""
@@ -52,7 +50,7 @@ class BlockingDriver:
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)
 
-    async def offload(self, blocking: Callable[[], T]) -> T:
+    async def offload[T](self, blocking: Callable[[], T]) -> T:
         return blocking()
 
     def turn(self) -> AbstractAsyncContextManager[None]:
@@ -68,7 +66,7 @@ class BlockingDriver:
         event.wait(seconds)
 
 
-def block(operation: Coroutine[Any, Any, T]) -> T:
+def block[T](operation: Coroutine[Any, Any, T]) -> T:
     """Runs an operation over the blocking driver."""
     try:
         operation.send(None)
@@ -77,7 +75,7 @@ def block(operation: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("an operation of a blocking client has suspended")
 
 
-def block_each(items: AsyncGenerator[T, None]) -> Generator[T, None, None]:
+def block_each[T](items: AsyncGenerator[T, None]) -> Generator[T, None, None]:
     """Iterates synchronously over an async generator that uses the blocking driver."""
     try:
         while True:

@@ -9,7 +9,7 @@ test/conformance/core-cases.yaml specify it.
 """
 
 from collections.abc import Iterable, Sequence
-from typing import Generic, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
 from ...gen.wire import PlannedUndo, PlanRequest
 from ...json_text import to_json
@@ -20,7 +20,7 @@ from .correctable_steps import correctable_steps
 from .failure import LEFTOVER_CODES, Failure, failure_of_step, misuse
 from .history import FAILURE, HELD, STOP, UNWIND, IsCodeChanged, Recorded
 from .kept_effects import KeptEffects
-from .replay import Own, Replay
+from .replay import Replay
 from .scheduler import Intent
 from .signals import Signals
 from .step import POSTS, UNORDERED, WAITS, Request, Spec, Step
@@ -67,7 +67,7 @@ class Cancel(NamedTuple):
 Command = Start | Settle | Cancel | UndoCommand
 
 
-class Lifecycle(Generic[Own]):
+class Lifecycle[Own: Step]:
     """The state machine of one replay.
 
     With `undo`, the run has ended, and only the step of that name is undone. For `is_older`, see

@@ -14,7 +14,6 @@ import heapq
 import json
 from collections import OrderedDict
 from collections.abc import Iterable
-from typing import Generic, TypeVar
 
 from ...gen.wire import StepRecord
 from .cursor import Cursor
@@ -22,12 +21,10 @@ from .history import STOP, UNWIND, History, Recorded
 from .owners import Owners
 from .step import Event, Step
 
-Own = TypeVar("Own", bound=Step)
-
 _STOPS = frozenset({STOP, UNWIND})
 
 
-class Replay(Generic[Own]):
+class Replay[Own: Step]:
     """One execution of the code against a history.
 
     It keeps the steps by their names in that history.

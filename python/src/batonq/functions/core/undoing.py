@@ -9,12 +9,12 @@ of one step of a run that has ended.
 """
 
 from collections.abc import Iterable, Mapping
-from typing import Any, Generic, NamedTuple
+from typing import Any, NamedTuple
 
 from ...gen.wire import JobError, PlannedUndo, PlanRequest
 from ...job_error import job_error
 from .history import STOP, UNDOABLE, Recorded
-from .replay import Own, Replay
+from .replay import Replay
 from .step import Spec, Step
 
 #: The result of the job that has run a function, see docs/protocol.md; or the error of that job.
@@ -60,7 +60,7 @@ class Closing(NamedTuple):
     failure: Spec | None = None
 
 
-class Undoing(Generic[Own]):
+class Undoing[Own: Step]:
     """Undoes the steps one at a time. A compensation that fails does not stop the others."""
 
     end: End | None = None
