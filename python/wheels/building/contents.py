@@ -15,9 +15,9 @@ Files = dict[str, Path]
 
 # Only the build uses it.
 _NPM = {
-    "version": "11.19.1",
-    "integrity": "sha512-ztsxKxt/kkIaAs+2i0GU6I+DRmUdrNasxTZKJe9TCdSjKxlhah/4r/hl5ygMD6XAg1qZ9c2T"
-    "NomR4qgOydp10g==",
+    "version": "12.2.3",
+    "integrity": "sha512-ovmNRRe76Jvcp1E6iOePQ6H9Zr4XMOrqgfaeGNhtRvP3XSl2Lo/a9C1N5/jRlLLrsqCem/om"
+    "gGdZHpZ5a6yn1Q==",
 }
 _WORKSPACES = ("packages/sdk", "packages/tasks", "packages/server", "packages/torture")
 _LARGE_LIBRARIES = ("node_modules/@duckdb/node-api", "node_modules/sharp")
