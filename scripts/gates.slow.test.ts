@@ -431,7 +431,7 @@ proves(
       says: /@baton\/tasks > BuiltInTasksOptions > analysis lost: AnalysisOptions/,
     },
     "a removed name of the Python SDK": {
-      files: { "python/src/batonq/__init__.py": (text) => text.replace('    "Fatal",\n', "") },
+      files: { "python/src/batonq/__init__.py": (text) => text.replaceAll(/\bFatal\b/g, "Snooze") },
       says: /python > batonq > Fatal was removed/,
       skip: noPython,
     },
