@@ -1,7 +1,7 @@
 /** Released revisions, and how to get at any revision through its manifests alone. */
 import { execFile } from "node:child_process";
-import { readFileSync } from "node:fs";
-import { rm } from "node:fs/promises";
+import { existsSync, readFileSync } from "node:fs";
+import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
@@ -75,6 +75,12 @@ export async function installRuntime(root: string, directory: string): Promise<v
   // The libraries that a build compiles in are development dependencies.
   const flags = ["--include=dev", "--include=optional", "--ignore-scripts", "--prefer-offline"];
   await execute("npm", ["ci", "--no-audit", ...workspaces, ...flags], { cwd: directory });
+  // Version 3 of this library exports TypeScript under the condition "source" too, which Node refuses to load from node_modules.
+  for (const path of Object.keys(packages).filter((one) => one.endsWith("/eventsource-parser"))) {
+    const file = join(directory, path, "package.json");
+    if (existsSync(file))
+      await writeFile(file, readFileSync(file, "utf8").replaceAll(/^\s*"source": .*,\n/gm, ""));
+  }
 }
 
 interface Manifest {
