@@ -48,6 +48,8 @@ export class Story {
   /** The items of the latest request, unless the user has discarded some since. */
   #prompt: readonly Item[] = [];
   #isStopped = false;
+  /** Today's worker runs the chat. Until then no tab has today's transport, which has no fallback for older workers. */
+  #isUpgraded = false;
 
   constructor(draw: Draw, provider: Provider, release?: Release) {
     this.#release = release;
@@ -91,6 +93,7 @@ export class Story {
   }
 
   #aChat(define = durableChat) {
+    this.#isUpgraded = define === durableChat;
     const model = this.#provider.model(this.#modelName);
     return define({
       name: "shop",
@@ -124,7 +127,9 @@ export class Story {
           void this.#page.addToolOutput({ tool, toolCallId, output: "painted" });
         },
       },
-      this.#release && this.#draw(2) === 0 ? this.#release.connectChat : connectChat,
+      this.#release && (this.#draw(2) === 0 || !this.#isUpgraded)
+        ? this.#release.connectChat
+        : connectChat,
     );
     await this.#page.resumeStream();
   }
