@@ -75,7 +75,9 @@ export async function judge(t: TestContext, setup: Setup, plan: Plan): Promise<v
   await fleet.drain(() => true);
 
   const broken = violations(business, fleet);
-  const context = [plan, await client.risks()].map((one) => JSON.stringify(one));
+  // For a missing period, the schedule's ledger tells whether its tick was skipped or still waits.
+  const ticks = broken.length > 0 ? await Array.fromAsync(client.schedules.ticks("invoice")) : [];
+  const context = [plan, await client.risks(), ticks].map((one) => JSON.stringify(one));
   assert.equal(broken.length, 0, [...broken, ...context].join("\n"));
   for await (const { subscriberCount } of client.appEvents.list({ name: "settled" }))
     assert.equal(subscriberCount, 1, "each run gets its signal once");

@@ -1,12 +1,17 @@
 /** Jobs that were sent to a worker which cannot begin them. */
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
+import { promisify } from "node:util";
 
 import { credentials } from "@grpc/grpc-js";
 import { JobFailedError, task, type JobHandle } from "@baton/sdk";
 
 import { aTcpProxy } from "../../../torture/src/tcp-proxy.ts";
+import { aDirectory } from "../a-directory.ts";
 import { aServer } from "../cli.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
@@ -97,6 +102,29 @@ describe("a worker that cannot begin its jobs", { concurrency: true }, () => {
     await baton.worker({ tasks, logger, credentials: credentials.createInsecure() });
 
     assert.match(warnings.join(), /cannot renew the lease from a thread.*use the option tls/);
+  });
+
+  it("starts although its thread fails to load, and gives the thread Yarn's resolver", async (t) => {
+    const resolver = path.join(aDirectory(t), ".pnp.cjs");
+    writeFileSync(
+      resolver,
+      'if (!require("node:worker_threads").isMainThread) throw new Error("no package");',
+    );
+    const program = `
+      const { createWorker, task } = await import("@baton/sdk");
+      const worker = createWorker({ address: process.argv[1], tasks: [task({ name: "unthreaded", run() {} })] });
+      await worker.start();
+      console.log("started");
+      await worker.stop();`;
+
+    const { stdout, stderr } = await promisify(execFile)(
+      process.execPath,
+      ["--conditions=source", "--input-type=module", "--eval", program, baton.server.address],
+      { env: { ...process.env, NODE_OPTIONS: `--require ${resolver}` } },
+    );
+
+    assert.match(stdout, /^started$/m);
+    assert.match(stdout + stderr, /cannot renew the lease from a thread.*no package/);
   });
 
   it("renews its lease without the thread when its stream goes silent", async (t) => {

@@ -8,6 +8,7 @@ import { existsSync } from "node:fs";
 import { Worker as Thread } from "node:worker_threads";
 
 import type { ConnectionOptions } from "../../transport/connection.ts";
+import { resolverOptions } from "../isolate/resolver-options.ts";
 import { threadCode, threadPath } from "./thread.cjs";
 
 /** What the thread knows of one worker. */
@@ -73,7 +74,8 @@ export function postToThread(message: ToThread): void {
 
 function startThread(): NonNullable<typeof shared> {
   // The application's preloaded modules, such as tracing, must not start a second time.
-  const { NODE_OPTIONS: _preloads, ...env } = process.env;
+  const { NODE_OPTIONS: _preloads, ...variables } = process.env;
+  const env = { ...variables, ...resolverOptions() };
   const isBundled = !threadPath.endsWith("thread.cjs") || !existsSync(threadPath);
   const program = isBundled ? threadCode() : threadPath;
   if (program === "") throw new Error("@baton/sdk was bundled from its source, not from its build");
@@ -86,6 +88,8 @@ function startThread(): NonNullable<typeof shared> {
     for (const user of users.keys()) user.pulse();
   });
   thread.on("error", (error) => {
+    // The users stop their timers when they hear of the failure. Without those, the process could end before the thread's `exit` event.
+    resolve();
     if (shared?.thread !== thread) return;
     shared = undefined;
     for (const user of users.keys()) user.fail(error);
