@@ -23,7 +23,7 @@ describe("a run with a large history", () => {
     const page = await runs.get(id, { stepOffset: 5, stepLimit: 2 });
     const [last] = await Array.fromAsync(runs.watch(id, { stepOffset: -1 }));
     const rest = await fetch(
-      `http://127.0.0.1:${baton.server.httpPort}/api/v1/runs/${id}?stepLimit=0&unknown=1`,
+      `http://127.0.0.1:${baton.server.httpPort}/api/v1/runs/${id}?stepLimit=0`,
     );
 
     assert.deepEqual([steps.length, page.stepCount], [2_101, 2_101]);

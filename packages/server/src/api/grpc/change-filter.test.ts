@@ -39,7 +39,7 @@ describe("the filter of a change in gRPC", () => {
       await using bench = await startGrpc();
       const messageOf = async (filter: Filter) => (await refusal(bench, filter)).message;
 
-      assert.match(await messageOf({}), /^filter has no condition.*SDK of release 0\.5/);
+      assert.match(await messageOf({}), /^filter has no condition.*"all": true/);
       assert.match(await messageOf({ all: false }), /^filter has no condition/);
       assert.match(await messageOf({ errorCode: "E", tag: "" }), /^filter\.tag must not be empty/);
       assert.match(await messageOf({ all: true, errorCode: "" }), /^filter\.errorCode must not/);
