@@ -92,6 +92,26 @@ describe("a share", () => {
     assert.equal(await count("1"), 10_000 - canary);
   });
 
+  it("holds for a canary that connects to a server which has not heard of it", async (t) => {
+    const { client, deploy, namespace } = aShop(t);
+    await deploy(versionOf("1", { slots: 1 }));
+    // As if another server had set the share, and its announcement were still on its way.
+    await baton.pool.query(
+      `insert into baton.manifest_choice (namespace_id, source, version, routes_work, share_version, share_percent, chosen_by)
+       select id, 'shop', '1', true, '2', 1, 'operator' from baton.namespace where name = $1`,
+      [namespace],
+    );
+    await deploy(versionOf("2", { slots: 200 }));
+
+    const specs = Array.from({ length: 100 }, () => ({ task: "probe", input: null }));
+    const versions = await Promise.all(
+      (await client.enqueueMany(specs)).map((job) => job.result()),
+    );
+
+    const canary = versions.filter((version) => version === "2").length;
+    assert.ok(canary < 20, `${canary} jobs`);
+  });
+
   it("gets the first job that is drawn into it, although that job needs a new lane", async (t) => {
     const { client, deploy, share } = aShop(t);
     await deploy(versionOf("1"));

@@ -12,6 +12,11 @@ interface RerouterOptions {
   readonly onError: (error: unknown) => void;
 }
 
+interface RoutedWorker {
+  readonly namespaceId: number;
+  readonly labels: Labels;
+}
+
 export class Rerouter {
   readonly #options: RerouterOptions;
 
@@ -27,11 +32,19 @@ export class Rerouter {
     this.#options = options;
   }
 
+  /**
+   * Call it before a new worker gets jobs. This server may not have heard yet of a share that was set on another one. Without reading the
+   * routings first, it would give a canary's worker all the work until its next poll.
+   */
+  async admit(worker: RoutedWorker): Promise<void> {
+    const { workers, onError } = this.#options;
+    if (!worker.labels[RELEASE_LABELS.source]) return;
+    await workers.loadRoutings().catch(onError);
+    await this.rerouteFor(worker);
+  }
+
   /** Call it when a worker's row has changed. The first and the last worker of a version change the routes of its application. */
-  async rerouteFor(worker: {
-    readonly namespaceId: number;
-    readonly labels: Labels;
-  }): Promise<void> {
+  async rerouteFor(worker: RoutedWorker): Promise<void> {
     const routings = this.#options.lanes.routings(worker.namespaceId);
     if (routings.some(({ source }) => source === worker.labels[RELEASE_LABELS.source]))
       await this.reroute();

@@ -235,7 +235,7 @@ export class WorkerEndpoint {
     });
     const { tasks, queues, atMostOnceTasks } = applicant.row;
     const { key, registration, namesakes, secretInputs } = await this.#hellos.add(applicant);
-    await this.rerouter.rerouteFor({ namespaceId, labels });
+    await this.rerouter.admit({ namespaceId, labels });
     const { secretKeys = NO_SECRET_KEYS, owners } = this.#options;
     const secrets = new WorkerSecrets({
       sink,
