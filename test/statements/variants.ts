@@ -66,7 +66,7 @@ export async function variantsOf(
   const database = {
     query: (statement: Statement | string): Promise<unknown> => {
       const answered = answer(statement);
-      // Its caller may have thrown before it awaits the answer.
+      // The store function may have thrown before it awaits the answer.
       answered.catch(() => undefined);
       return answered;
     },

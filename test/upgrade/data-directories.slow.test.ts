@@ -23,7 +23,7 @@ for (const { commit } of RELEASES) {
     const { address } = server;
     const client = release.client({ address });
     await client.tasks.put({ name: "step" });
-    // Its key is a file in the data directory.
+    // The key that encrypts this secret is a file in the data directory, so the upgrade must find that file too.
     if (hasSecrets) await client.secrets.set("word", "kept whole", { tasks: [] });
     const value = hasSecrets ? secretIn({ commit, release }, "word") : "kept whole";
     const { id } = await client.enqueue("step", { of: "embedded", value });

@@ -18,7 +18,7 @@ export interface Dump {
   /** What `Work.finish` gave for the twins, by the name of the work. */
   readonly twins: Readonly<Record<string, unknown>>;
   readonly calls: readonly Call[];
-  /** Of the worker that was killed while it ran jobs. */
+  /** The process id of the worker that was killed while it ran jobs. */
   readonly killedPid: number;
 }
 

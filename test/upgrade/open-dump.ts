@@ -26,7 +26,7 @@ const ADOPT = `do $$ declare latest bigint := (select max(sequence) / 64 from ba
   if to_regclass('baton.lineage') is not null then update baton.lineage set origin_id = baton.origin_id(); end if;
 end $$`;
 
-/** It sets the clock of the process back, so it must be the only test of its file. */
+/** This test sets the clock of its process back, so it must be the only test of its file. */
 export async function testUpgrade(t: TestContext, commit: ReleaseCommit): Promise<void> {
   const stage = aStage(t);
   const dump = readDump(commit);

@@ -13,7 +13,7 @@ type tag struct {
 	options map[string]bool
 }
 
-// Of an option, and of a name with a quote or a backslash, encoding/json keeps the identifier at the start.
+// encoding/json keeps only the leading identifier of a tag's option, and of a name that has a quote or a backslash.
 var identifier = regexp.MustCompile(`^[\pL_][\pL\pN_]*`)
 
 func parseTag(field reflect.StructField) tag {

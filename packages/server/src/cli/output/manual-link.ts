@@ -7,7 +7,7 @@ import { manualDirectory } from "../../manual/pages.ts";
 
 export const HOLDS_PAGE = "troubleshooting.md#reasons";
 
-/** By the name of the check, or by its part before a colon. */
+/** The manual's page for each finding, by the name of its check or by that name's part before a colon. */
 export const FINDING_PAGES: ReadonlyMap<string, string> = new Map([
   ["risk", "troubleshooting.md#work-at-risk"],
   ["risk: loop_stalled", "troubleshooting.md#background-loops"],
