@@ -14,7 +14,7 @@ import { promisify } from "node:util";
 import { freePorts } from "../../src/local-cluster/free-ports.ts";
 import { aProgramLog } from "../program-log.ts";
 
-const VERSION = "26.8.4";
+const VERSION = "26.7.5";
 /** The first start on a machine compiles Keycloak. */
 const START_MS_MAX = 20 * 60_000;
 const run = promisify(execFile);

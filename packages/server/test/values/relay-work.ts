@@ -7,7 +7,9 @@ export const echo = task({
   name: "pass-on",
   maxAttempts: 1,
   run: (input: unknown, ctx) => {
-    if (JSON.stringify(input).length < 100_000) void ctx.stream("inputs").write(input);
+    // A chunk is JSON, which has no bytes.
+    const chunk = Buffer.isBuffer(input) ? input.toString("base64") : input;
+    if (JSON.stringify(chunk).length < 100_000) void ctx.stream("inputs").write(chunk);
     seen.push(input);
     return input;
   },
