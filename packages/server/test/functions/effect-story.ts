@@ -1,5 +1,10 @@
 /** One generated story: a function, and the commands, kills and deployments that hit it. The bank audits each of its ends. */
-import { audit, auditAnswers, decideByBooks } from "../../../torture/src/effects/bank.ts";
+import {
+  audit,
+  auditAnswers,
+  decideAtPause,
+  decideByBooks,
+} from "../../../torture/src/effects/bank.ts";
 import * as plans from "../../../torture/src/effects/order-plan.ts";
 import { RefusedChange } from "../../src/workflows/runs/domain/decision.ts";
 import type { RetryDecision } from "../../src/workflows/runs/domain/retry-plan.ts";
@@ -74,18 +79,17 @@ export class Story {
   #acceptBypassed(run: MemoryRun): void {
     const { step: held = "", isHeld } = run.state.function?.asked ?? {};
     if (isHeld === true && run.pause !== undefined) {
-      const answer = held.includes("unlock") ? "again" : "happened";
       this.events.push(`held ${held}`);
       return void run.decide({
         kind: "retried",
         isAnswer: true,
-        decisions: [{ step: held, answer }],
+        decisions: [decideAtPause(held, true)],
       });
     }
     const [, step] = /--happened "(.*)"/.exec(run.pause ?? "") ?? [];
     if (step === undefined || /starts \S+ renamed|step \S+ renamed/.test(run.pause ?? "")) return;
     this.events.push(`bypassed ${step}`);
-    run.decide({ kind: "retried", decisions: [{ step, answer: "happened" }] });
+    run.decide({ kind: "retried", decisions: [decideAtPause(step, false)] });
   }
 
   /** @param isRepeat under the other code, since an undeclared edit keeps the function from reaching the step */

@@ -140,8 +140,22 @@ export function decideByBooks(
     const isCharged = entries.some((one) => one.kind === "charge" && one.key === key);
     if (isCharged && hasSucceeded !== true) return [{ step, answer: stands, result: { key } }];
     if (hasSucceeded !== true) return [{ step, answer: "never_happened" }];
-    return [{ step, answer: danger === "reaction" && step.includes("unlock") ? "again" : stands }];
+    return [{ step, answer: danger === "reaction" && isUnlock(step) ? "again" : stands }];
   });
+}
+
+/**
+ * How an operator answers a run that has paused itself after a retry.
+ *
+ * @param isHeld the code has come to the step, after an earlier one has run again. Otherwise another failure or winner has led it past the step
+ */
+export function decideAtPause(step: string, isHeld: boolean): Decision {
+  return { step, answer: isHeld && isUnlock(step) ? "again" : "happened" };
+}
+
+/** A lock that was taken again must be released again, so the old effect of such a step is not enough. */
+function isUnlock(step: string): boolean {
+  return step.includes("unlock");
 }
 
 /** What callers can see of a run that replies to each message with its payload, and publishes that first. */

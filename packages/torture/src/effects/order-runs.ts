@@ -7,7 +7,14 @@ import { z } from "zod";
 import type { ModelRunsOptions } from "../model-runs.ts";
 import { randomOf } from "../random.ts";
 import { BankFile, orderFunction } from "./bank-files.ts";
-import { audit, auditAnswers, decideByBooks, type Answers, type EndedOrder } from "./bank.ts";
+import {
+  audit,
+  auditAnswers,
+  decideAtPause,
+  decideByBooks,
+  type Answers,
+  type EndedOrder,
+} from "./bank.ts";
 import { generatePlan, type Draw } from "./order-plan.ts";
 
 const POLL_MS = 250;
@@ -106,21 +113,18 @@ class Order {
 
   async #tree(id: string): Promise<readonly Run[]> {
     const run = await this.#insist(() => this.#options.client.runs.get(id));
-    if (run.pause !== undefined) await this.#acceptBypassed(id, run.pause.reason ?? "");
+    if (run.pause !== undefined) await this.#answerPause(id, run.pause.reason ?? "");
     const children = run.steps.flatMap(({ childId }) => (childId ? this.#tree(childId) : []));
     return [run, ...(await Promise.all(children)).flat()];
   }
 
-  /**
-   * After a retry, a step that now succeeds can lead the function to new steps before one whose result was kept, such as an unlock.
-   * Baton then asks whether a new step repeats the kept one. The code has not changed, so the operator lets the run go on.
-   */
-  async #acceptBypassed(id: string, reason: string): Promise<void> {
+  /** The code never changes here, so only a repair can make a run pause: Baton then asks about a step whose result was kept. */
+  async #answerPause(id: string, reason: string): Promise<void> {
     const { client, failures } = this.#options;
     const [, step, repairCount] = /--happened '?([^']+)'? --repair-count (\d+)$/.exec(reason) ?? [];
     if (step === undefined || repairCount === "0")
       throw new Error(`paused without a cause: ${reason}`);
-    const decisions = [{ step, answer: "happened" } as const];
+    const decisions = [decideAtPause(step, reason.includes("--again"))];
     await failures.tolerate(client.runs.retry(id, { decisions, repairCount: Number(repairCount) }));
   }
 
