@@ -1,4 +1,6 @@
 /** Tells all servers that the routes of lanes may have changed. See queues/domain/version-routing.ts. */
+import type { Database } from "../../../db/db.ts";
+import { withRetry } from "../../../db/retry.ts";
 import { batchCalls } from "../../background/dispatch/batch-calls.ts";
 import { RELEASE_LABELS, type Labels } from "../../jobs/domain/worker-selector.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
@@ -6,6 +8,7 @@ import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 
 interface RerouterOptions {
+  readonly db: Database;
   readonly lanes: Lanes;
   readonly workers: Workers;
   readonly announce: (effects: Effects) => void;
@@ -34,19 +37,22 @@ export class Rerouter {
 
   /**
    * Call it before a new worker gets jobs. This server may not have heard yet of a share that was set on another one. Without reading the
-   * routings first, it would give a canary's worker all the work until its next poll.
+   * routings first, it would give a canary's worker all the work until its next poll. If the read fails, the worker must connect again.
    */
   async admit(worker: RoutedWorker): Promise<void> {
-    const { workers, onError } = this.#options;
+    const { db, workers, announce } = this.#options;
     if (!worker.labels[RELEASE_LABELS.source]) return;
-    await workers.loadRoutings().catch(onError);
-    await this.rerouteFor(worker);
+    await withRetry(db, () => workers.loadRoutings());
+    if (this.#isRouted(worker)) announce({ isHoldChanged: true });
   }
 
   /** Call it when a worker's row has changed. The first and the last worker of a version change the routes of its application. */
   async rerouteFor(worker: RoutedWorker): Promise<void> {
-    const routings = this.#options.lanes.routings(worker.namespaceId);
-    if (routings.some(({ source }) => source === worker.labels[RELEASE_LABELS.source]))
-      await this.reroute();
+    if (this.#isRouted(worker)) await this.reroute();
+  }
+
+  #isRouted({ namespaceId, labels }: RoutedWorker): boolean {
+    const routings = this.#options.lanes.routings(namespaceId);
+    return routings.some(({ source }) => source === labels[RELEASE_LABELS.source]);
   }
 }

@@ -235,7 +235,6 @@ export class WorkerEndpoint {
     });
     const { tasks, queues, atMostOnceTasks } = applicant.row;
     const { key, registration, namesakes, secretInputs } = await this.#hellos.add(applicant);
-    await this.rerouter.admit({ namespaceId, labels });
     const { secretKeys = NO_SECRET_KEYS, owners } = this.#options;
     const secrets = new WorkerSecrets({
       sink,
@@ -286,6 +285,7 @@ export class WorkerEndpoint {
     if (isSystem) this.#system.add(session);
     else if (!isPinned) this.#movable.add(session);
     try {
+      await this.rerouter.admit({ namespaceId, labels });
       // The stream may have ended during the statements. Then the row is detached below.
       if (sink.isOver) throw streamEnded();
       // The redactors of resumed attempts must exist before the worker can report anything about them.
