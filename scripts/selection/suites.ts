@@ -38,7 +38,7 @@ export const SUITES: readonly Suite[] = [
       "scripts/{release.ts,working-copy.ts,release/**,launch.mjs,launch/*.mjs}",
       "examples/baton-plugin-ntfy/**",
       `${SERVER}/embed/application/{find-program,hold-server}.ts`,
-      "packages/sdk/src/worker/isolate/resolver-options.ts",
+      "packages/sdk/src/worker/resolver-options.ts",
       "docs/{embedding,testing}.md",
       `${SERVER}/{index.ts,testing.ts,cli/baton.ts,db/embedded/binaries.ts}`,
       `${SERVER}/{cli/run/compile-cache,base/node/*}.ts`,

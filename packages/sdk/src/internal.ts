@@ -159,7 +159,7 @@ export {
 export { baseOf } from "./functions/core/cursor.ts";
 export { createGuestWorker } from "./worker/create-worker.ts";
 export type { GuestWorker } from "./worker/worker.ts";
-export { resolverOptions } from "./worker/isolate/resolver-options.ts";
+export { resolverOptions } from "./worker/resolver-options.ts";
 export { batchText, deliveryText, starterText } from "./portable/relation-text.ts";
 export { carry, socketPair, TUNNEL_OPTIONS, TUNNEL_PATH } from "./transport/web-socket.ts";
 export { leftOutProblem } from "./plugins/left-out-libraries.ts";

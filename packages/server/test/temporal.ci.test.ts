@@ -58,10 +58,16 @@ describe("the values of Temporal", () => {
     );
   });
 
-  it("end the pause of a queue", async () => {
-    const pause = await client.holds.pause("queue", "q", { until: ZONED });
+  it("end the pause of a queue, also as text", async () => {
+    for (const [index, until] of [ZONED, ZONED.toString(), AT.toISOString()].entries()) {
+      const pause = await client.holds.pause("queue", `q${index}`, { until });
 
-    assert.deepEqual(pause.until, AT);
+      assert.deepEqual(pause.until, AT);
+    }
+    await assert.rejects(client.holds.pause("queue", "q", { until: "2099-01-01T10:00" }), {
+      code: "invalid_argument",
+      message: /offset/,
+    });
   });
 
   it("set the waits of a graph", async () => {

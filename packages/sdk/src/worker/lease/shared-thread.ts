@@ -8,7 +8,7 @@ import { existsSync } from "node:fs";
 import { Worker as Thread } from "node:worker_threads";
 
 import type { ConnectionOptions } from "../../transport/connection.ts";
-import { resolverOptions } from "../isolate/resolver-options.ts";
+import { resolverOptions } from "../resolver-options.ts";
 import { threadCode, threadPath } from "./thread.cjs";
 
 /** What the thread knows of one worker. */
@@ -88,7 +88,7 @@ function startThread(): NonNullable<typeof shared> {
     for (const user of users.keys()) user.pulse();
   });
   thread.on("error", (error) => {
-    // The users stop their timers when they hear of the failure. Without those, the process could end before the thread's `exit` event.
+    // A worker stops its timers when it hears of the failure. The process could then end before the thread's `exit` event resolves `ready`.
     resolve();
     if (shared?.thread !== thread) return;
     shared = undefined;
