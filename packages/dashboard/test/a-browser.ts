@@ -32,7 +32,8 @@ export function aBrowser(): Promise<Browser> {
     executablePath,
     // As root, as in containers, Chromium refuses to start with its sandbox.
     chromiumSandbox: process.getuid?.() !== 0,
-    args: ["--disable-background-networking", "--disable-component-update"],
+    // Without a graphics card, Chromium would emulate one on the CPU.
+    args: ["--disable-background-networking", "--disable-component-update", "--disable-gpu"],
   });
 }
 

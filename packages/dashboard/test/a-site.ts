@@ -6,7 +6,6 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 
-import { AxeBuilder } from "@axe-core/playwright";
 import { createClient, createWorker, type Task } from "@baton/sdk";
 import type { Page } from "playwright-core";
 
@@ -15,6 +14,7 @@ import { aServer } from "../../server/test/cli.ts";
 import type { suiteCleanup } from "../../server/test/suite.ts";
 import { aBrowser } from "./a-browser.ts";
 import { aVisit } from "./a-visit.ts";
+import { violationsOf } from "./accessibility.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 
@@ -94,11 +94,7 @@ async function aWebhook(cleanup: ReturnType<typeof suiteCleanup>) {
 }
 
 export async function assertAccessible(page: Page): Promise<void> {
-  const { violations } = await new AxeBuilder({ page }).analyze();
-  assert.deepEqual(
-    violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`),
-    [],
-  );
+  assert.deepEqual(await violationsOf(page), []);
 }
 
 /** With SCREENSHOTS=folder, it also saves pictures of the screen. */

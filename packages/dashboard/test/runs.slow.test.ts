@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 
-import { AxeBuilder } from "@axe-core/playwright";
 import { createWorker, durable, task } from "@baton/sdk";
 import type { Browser, Page } from "playwright-core";
 
@@ -12,6 +11,7 @@ import { startBaton, type TestBaton } from "../../server/src/testing.ts";
 import { aBrowser, whyNoBrowser } from "./a-browser.ts";
 import { answerAbout, questionAbout, untilPlanned } from "./a-question.ts";
 import { aVisit, typeOver } from "./a-visit.ts";
+import { violationsOf } from "./accessibility.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 
@@ -109,7 +109,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
       .getByRole("link")
       .click();
     await page.getByRole("heading", { name: "Unresolved steps" }).waitFor();
-    assert.deepEqual((await new AxeBuilder({ page }).analyze()).violations, []);
+    assert.deepEqual(await violationsOf(page), []);
     await click("Dismiss flight");
     await answerAbout(page, "flight", "It stands").check();
     await click("Dismiss the step");
@@ -140,7 +140,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByRole("button", { name: "Dismiss unresolved steps" }).click();
     await page.getByLabel("2 × hotel of tour: not compensated").check();
     await answerAbout(page, "the chosen steps", "It stands").check();
-    assert.deepEqual((await new AxeBuilder({ page }).analyze()).violations, []);
+    assert.deepEqual(await violationsOf(page), []);
     const later = await abandoned();
 
     await page.getByRole("button", { name: "Dismiss 2 steps" }).click();
@@ -539,9 +539,9 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
         await page.goto(`${baton.url}${path}`);
         await page.getByRole("main").getByText(text).first().waitFor();
 
-        const { violations } = await new AxeBuilder({ page }).analyze();
+        const violations = await violationsOf(page);
 
-        found.push(...violations.map((one) => `${path} ${one.id}: ${one.nodes[0]?.html}`));
+        found.push(...violations.map((one) => `${path} ${one}`));
       }
       assert.deepEqual(found, []);
     });

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { AxeBuilder } from "@axe-core/playwright";
 import { task } from "@baton/sdk";
 import type { Browser, Page } from "playwright-core";
 import { z } from "zod";
@@ -14,6 +13,7 @@ import { ensureDashboard } from "../../../scripts/launch/dashboard.mjs";
 import { startBaton, type TestBaton } from "../../server/src/testing.ts";
 import { aBrowser, whyNoBrowser } from "./a-browser.ts";
 import { aVisit, typeOver } from "./a-visit.ts";
+import { violationsOf } from "./accessibility.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 const SCRIPT_BYTES_MAX = 150_000;
@@ -817,9 +817,9 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
         await page.goto(`${baton.url}${path}`);
         await page.getByRole("main").getByText(text).first().waitFor();
 
-        const { violations } = await new AxeBuilder({ page }).analyze();
+        const violations = await violationsOf(page);
 
-        found.push(...violations.map((one) => `${path} ${one.id}: ${one.nodes[0]?.html}`));
+        found.push(...violations.map((one) => `${path} ${one}`));
       }
       assert.deepEqual(found, []);
     });

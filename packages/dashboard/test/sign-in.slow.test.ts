@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { before, describe, it } from "node:test";
 
-import { AxeBuilder } from "@axe-core/playwright";
 import type { Browser } from "playwright-core";
 
 import { ensureDashboard } from "../../../scripts/launch/dashboard.mjs";
@@ -13,6 +12,7 @@ import { aDatabase } from "../../server/test/database.ts";
 import { suiteCleanup } from "../../server/test/suite.ts";
 import { aBrowser, whyNoBrowser } from "./a-browser.ts";
 import { aVisit } from "./a-visit.ts";
+import { violationsOf } from "./accessibility.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 
@@ -50,7 +50,7 @@ describe("signing in", { skip: whyNoBrowser() }, () => {
 
     await signIn("wrong");
     await page.getByText("Unknown API key or token.").waitFor();
-    assert.deepEqual((await new AxeBuilder({ page }).analyze()).violations, []);
+    assert.deepEqual(await violationsOf(page), []);
     await signIn(key);
     await page.getByTitle("Sign out ada (viewer)").waitFor();
     await page.getByRole("link", { name: "Queues", exact: true }).click();
