@@ -5,7 +5,7 @@
 import { posix } from "node:path";
 
 import { tierOf } from "./test-files.ts";
-import { GATES_SECONDS, secondsOf, SECONDS } from "./test-weights.ts";
+import { secondsOf, SECONDS } from "./test-weights.ts";
 
 /** The files of one tier in an area share a process, because loading the server costs more than most files do. The first match counts. */
 const AREAS: Readonly<Record<string, string>> = {
@@ -72,9 +72,7 @@ export function groupsOf(all: readonly string[]): readonly Group[] {
 
 /** One of `count` parts that take about equally long. */
 export function shardOf(groups: readonly Group[], { number, count }: Shard): readonly Group[] {
-  const seconds = Array.from({ length: count }, (_, index): number =>
-    index === 0 ? GATES_SECONDS : 0,
-  );
+  const seconds = Array.from({ length: count }, (): number => 0);
   return groups.filter((group) => {
     const least = Math.min(...seconds);
     const index = seconds.indexOf(least);

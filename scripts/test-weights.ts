@@ -3,9 +3,6 @@ import { tierOf, type Tier } from "./test-files.ts";
 
 const USUAL_SECONDS: Readonly<Record<Tier, number>> = { fast: 0.3, ci: 5, slow: 35 };
 
-/** The first shard also runs the gates. */
-export const GATES_SECONDS = 400;
-
 /** Files that take longer. Each gets a process of its own. An exclusive one counts for all cores. */
 export const SECONDS: Readonly<Record<string, number>> = {
   "test/install/release/release.slow.test.ts": 1200,
