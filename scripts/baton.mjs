@@ -12,7 +12,9 @@ if (existsSync(new URL("launch.mjs", import.meta.url))) {
   process.argv.splice(2, 0, "baton");
   await import("./launch.mjs");
 } else if (existsSync(compiled)) {
-  await import(compiled.href);
+  /** @type {{ endProcess(): Promise<void> }} */
+  const cli = await import(compiled.href);
+  await cli.endProcess();
 } else {
   console.error(
     "error: Baton was not compiled, because its prepare script did not run. " +

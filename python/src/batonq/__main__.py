@@ -12,6 +12,7 @@ from .dev import watched
 from .dev.starter import TASKS_FILE, write_starter
 from .embed import process
 from .errors import BatonError, refuse
+from .failed_exit import exiting_on_failure
 from .link.lifetime import ENDLESS, Lifetime, read_lifetime
 
 _MODULES = "such as shop.tasks or tasks.py"
@@ -75,6 +76,7 @@ def _add_server_arguments(parser: argparse.ArgumentParser) -> None:
     add("--namespace", help="default: BATON_NAMESPACE, default")
 
 
+@exiting_on_failure()
 def main() -> None:
     options: dict[str, Any] = vars(_parser().parse_args())
     sys.path.insert(0, os.getcwd())

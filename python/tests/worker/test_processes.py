@@ -194,3 +194,26 @@ def test_the_command_explains_a_mistake(baton, arguments, said):
     assert ended.returncode == 1
     assert said in ended.stderr
     assert "Traceback" not in ended.stderr
+
+
+LISTENING_TASKS = """
+import socketserver, threading
+from batonq import task
+
+server = socketserver.TCPServer(("127.0.0.1", 0), socketserver.BaseRequestHandler)
+threading.Thread(target=server.serve_forever).start()
+
+@task
+def add(x: int, y: int) -> int:
+    return x + y
+"""
+
+
+def test_a_refused_worker_exits_although_its_module_has_started_a_thread(baton, tmp_path):
+    (tmp_path / "shop.py").write_text(f'{LISTENING_TASKS}add.schedule(cron="61 * * * *")')
+    command = [*COMMAND, "shop.py", "--metrics-port", "0"]
+
+    ended = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=60)
+
+    assert ended.returncode == 1
+    assert "invalid_argument" in ended.stderr

@@ -28,7 +28,11 @@ export interface MetricsServer {
   close(): Promise<void>;
 }
 
-/** Answers `GET /metrics`. @throws the error of `listen` */
+/**
+ * Answers `GET /metrics`. It does not keep the process alive, so a program exits when its worker has stopped or was refused.
+ *
+ * @throws the error of `listen`
+ */
 export async function serveMetrics(options: ServeMetricsOptions): Promise<MetricsServer> {
   const { host = "127.0.0.1", port, onError, isPortOptional = false } = options;
   const server = createServer((request, response) => {
@@ -45,6 +49,7 @@ export async function serveMetrics(options: ServeMetricsOptions): Promise<Metric
     if (!isPortOptional || !isAddressInUse(error)) throw error;
     await once(server.listen({ host, port: 0 }), "listening");
   }
+  server.unref().on("connection", (socket) => socket.unref());
   return { port: portOf(server), close: () => close(server) };
 }
 

@@ -7,6 +7,7 @@ import module from "node:module";
 import { compileCacheDirectory } from "./run/compile-cache.ts";
 import { nodeVersionProblem } from "../base/node/node-version.ts";
 
+let command = "";
 const problem = nodeVersionProblem(process.versions.node);
 if (problem === undefined) {
   module.enableCompileCache(compileCacheDirectory());
@@ -14,11 +15,23 @@ if (problem === undefined) {
   if (process.argv.slice(2).join() === "embed" && !process.stdin.isTTY)
     process.exit(await (await import("./run/run-embedded.ts")).runEmbedded());
   const { run } = await import("./run.ts");
-  const command = await run(process.argv.slice(2));
-  // A plugin that leaves a timer or a connection open must not keep the process.
-  if (import.meta.main && ["dev", "plugins", "server"].includes(command))
-    setTimeout(() => process.exit(), 1_000).unref();
+  command = await run(process.argv.slice(2));
+  // Baton's own tools run many commands in one process.
+  if (import.meta.main) await endProcess();
 } else {
   process.stderr.write(`error: ${problem}\n`);
   process.exitCode = 1;
+}
+
+/**
+ * Ends the process soon after its command, even if a listener, timer or connection was left open: a supervisor restarts only a process
+ * that has ended. A launcher that imports this file calls it.
+ */
+export async function endProcess(): Promise<void> {
+  // `baton mcp` alone goes on after it has returned.
+  if (command === "mcp" && !process.exitCode) return;
+  // A slow reader of a pipe would lose the end of the output.
+  for (const stream of [process.stdout, process.stderr])
+    await new Promise((written) => stream.write("", written));
+  setTimeout(() => process.exit(), 1_000).unref();
 }

@@ -67,15 +67,18 @@ const STOP_MS_MAX = 5_000;
 export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
   let settings = options.readSettings();
   const logger = createLogger(settings.logLevel);
+  await using opened = new AsyncDisposableStack();
   const tracing = await startTracing({
     environment: process.env,
     service: "baton-worker",
     onWarning: (message) => logger.warn(message),
   });
+  opened.defer(() => tracing?.stop());
   const { taskPlugin } = await import("@baton/tasks");
   const own = options.withBuiltIn ? [taskPlugin] : [];
   await options.watcher?.awaitTurn();
   const plugins = await startPlugins(own, readWorkerPlugins(process.env), logger);
+  opened.defer(() => plugins.close());
   const extensions = plugins.all.map((plugin) => plugin.extensions);
   const tasks = await tasksOf(
     options,
@@ -98,6 +101,7 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
     logger: workerLogger(logger),
   });
   const metrics = await startMetrics(worker, options.metrics, logger);
+  opened.defer(() => metrics?.close());
   const lifetime = openLifetime(
     () => void stopHard(worker, logger),
     () => {
@@ -125,9 +129,7 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
     );
   if (!lifetime.stopping.aborted && !isBroken) process.send?.({ kind: "ready" });
   await worker.closed;
-  await plugins.close();
-  await metrics?.close();
-  await tracing?.stop();
+  await opened.disposeAsync();
   lifetime.release();
   ignoreStrayErrors();
   logger.info("stopped");

@@ -22,6 +22,8 @@ try {
   await directory.remove();
   lifetime.release();
 }
+// The parent waits for this exit, and a failed start may have left something open.
+process.exit();
 
 async function serve(dataDirectory: string): Promise<void> {
   // Making the data takes as long as loading the server, so both happen at once; the server then adopts the PostgreSQL.

@@ -25,6 +25,7 @@ from batonq.django.settings import (
 )
 from batonq.django.worker import discover, queues_of
 from batonq.embed import process
+from batonq.failed_exit import exiting_on_failure
 from batonq.link.lifetime import ENDLESS
 from batonq.middleware import read_around
 from batonq.worker.job_log import log_by_default
@@ -49,6 +50,10 @@ class Command(BaseCommand):
             help="do not import other modules for the tasks that are enqueued from them",
         )
         add_worker_arguments(parser)
+
+    @exiting_on_failure()
+    def run_from_argv(self, argv: list[str]) -> None:
+        super().run_from_argv(argv)
 
     def execute(self, *args: Any, **flags: Any) -> None:
         process.has_own_worker = True
