@@ -70,6 +70,17 @@ func TestAJobWithoutAWorkerSaysWhyItWaits(t *testing.T) {
 	}
 }
 
+func TestATaskLeavesItsRetriesAndTimeoutToTheConfigurationOfTheServer(t *testing.T) {
+	ctx, namespace := testContext(t), uniqueName()
+	client := newClientWith(t, baton.Config{Namespace: namespace})
+
+	_, err := baton.NewTask[int, int]("charge").Enqueue(ctx, client, 1)
+
+	noError(t, err)
+	stored := rest(t, namespace, "GET", "/tasks/charge", "")
+	wantJSON(t, []any{stored["maxAttempts"], stored["retry"], stored["attemptTimeoutMs"]}, `[null,null,null]`)
+}
+
 func TestAClientDefinesItsOwnTasksButNoOthers(t *testing.T) {
 	ctx, namespace := testContext(t), uniqueName()
 	client := newClientWith(t, baton.Config{Namespace: namespace})

@@ -97,7 +97,7 @@ func WithQueue(queue string) TaskOrJobOption {
 	return option(func(o *jobOptions) { o.spec.Queue = queue })
 }
 
-// WithMaxAttempts sets the number of failed attempts after which a job is dead, from 1 to 1,000. The default of [NewTask] is 10.
+// WithMaxAttempts sets the number of failed attempts after which a job is dead, from 1 to 1,000. The default is the server's, usually 10.
 func WithMaxAttempts(count int) TaskOrJobOption {
 	return option(func(o *jobOptions) { o.spec.MaxAttempts = proto.Int32(clampedInt32(count)) })
 }

@@ -4,14 +4,10 @@ import (
 	"cmp"
 	"reflect"
 
-	"google.golang.org/protobuf/proto"
-
 	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
 	"baton.invalid/baton.git/go/internal/values"
 )
-
-const taskMaxAttemptsDefault = 10
 
 // Task is a named kind of work, with the types of its input and its result. Callers enqueue it, and workers register a handler for it, so
 // it is usually a variable in a package that both import. Inputs and results are encoded by encoding/json.
@@ -39,7 +35,7 @@ type taskSettings struct {
 func NewTask[In, Out any](name string, options ...TaskOption) *Task[In, Out] {
 	builder := taskBuilder{
 		taskSettings: taskSettings{definition: &batonpb.TaskDefinition{Name: name}},
-		shared:       jobOptions{spec: &batonpb.JobSpec{MaxAttempts: proto.Int32(taskMaxAttemptsDefault)}},
+		shared:       jobOptions{spec: &batonpb.JobSpec{}},
 	}
 	for _, option := range options {
 		option.applyToTask(&builder)

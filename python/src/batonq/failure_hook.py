@@ -16,7 +16,6 @@ from .signature import Signature, signature_of
 PREFIX = "on-failure:"
 _NAME_CHARACTERS_MAX = 128 - len(PREFIX)
 # The cause of a job's death often hits its hook too, such as an outage of the user's database.
-_MAX_ATTEMPTS_DEFAULT = 10
 
 
 @dataclass(frozen=True)
@@ -96,7 +95,6 @@ def read_hook(
         await hook(_failure_of(signature, text))
 
     options["name"], options["description"] = PREFIX + name, f"The failure hook of {name}."
-    options["max_attempts"] = options.get("max_attempts") or _MAX_ATTEMPTS_DEFAULT
     run = awaiting if inspect.iscoroutinefunction(hook) else blocking
     # The hook gets its task's source, by which workers tell apart tasks from different code.
     return wraps(function, updated=())(run), options

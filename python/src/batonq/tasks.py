@@ -107,7 +107,6 @@ class TaskOptions(TaskJobOptions, total=False):
 
 
 _OF_CODE = {"fatal": None, "on_failure": None}
-_MAX_ATTEMPTS_DEFAULT = 10
 
 
 # `Direct` is what a direct call returns: the result, or its coroutine.
@@ -130,7 +129,6 @@ class Task[**P, R, Direct = Any](TaskDefinition[R]):
             refuse("a task cannot be a generator; write to current_job().stream(name)")
         functools.update_wrapper(self, function, updated=())
         self._settings = read_options(TaskOptions, {**without_events(options), **_OF_CODE})
-        self._settings.setdefault("maxAttempts", _MAX_ATTEMPTS_DEFAULT)
         self._fatal = read_fatal(options.get("fatal"))
         self.function: Callable[P, Direct] = function
         self.name: str = self._settings.pop("name", None) or getattr(function, "__name__", "")

@@ -45,6 +45,15 @@ def test_a_task_gets_ten_attempts(baton):
     assert [one.enqueue("").get().max_attempts for one in tasks] == [10, 2]
 
 
+def test_a_task_leaves_its_retries_and_timeout_to_the_configuration_of_the_server():
+    @task(on_failure=lambda failure: None)
+    def length(text: str) -> int:
+        return len(text)
+
+    for one in length, length._failure_hook:
+        assert not one.definition().keys() & {"maxAttempts", "retry", "attemptTimeoutMs"}
+
+
 @pytest.mark.parametrize(
     ("flag", "option"), [("--prune", "prune"), ("--prune-schedules", "prune_schedules")]
 )

@@ -26,7 +26,7 @@ import type { HandlerContext, TaskContext } from "./context.ts";
 import { readRetryPolicy, type OptionsAt } from "./enqueue-options.ts";
 import { hookTaskOptions, type OnFailure } from "./failure-hook.ts";
 import { checkFatal, type FatalErrors } from "./fatal-errors.ts";
-import { JOB_OPTIONS, optionsAt } from "./option-table.ts";
+import { optionsAt } from "./option-table.ts";
 import type { TaskLimit } from "./task-limit.ts";
 
 /** A task's options, apart from its validator and its handlers. Workers with the task take jobs from its `queue`. */
@@ -219,7 +219,6 @@ export function defineTask(
   const failureHook = hook && defineTask({ ...hook, largeIntegers: settings.largeIntegers }, true);
   const made: Task<unknown> = Object.freeze({
     ...settings,
-    maxAttempts: settings.maxAttempts ?? JOB_OPTIONS.maxAttempts.default,
     ...(batch !== undefined && { batch: readBatch(settings.name, batch) }),
     ...(settings.retry && { retry: readRetryPolicy(settings.retry) }),
     run: async (input: unknown, ctx: TaskContext) => {

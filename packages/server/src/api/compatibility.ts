@@ -32,7 +32,7 @@ export interface CompatibilityApis {
     },
   ) => void;
   /** Routes whose callers the HTTP server authenticates, so that their handlers can use `request.operations`. */
-  readonly routes: (app: HttpApp, serverId: () => string, settings?: CompatibilitySettings) => void;
+  readonly routes: (app: HttpApp, serverId: () => string) => void;
   /** The full names of the gRPC services, for which the health service answers too. */
   readonly grpcServices: readonly string[];
   readonly grpcMethods: (options: {

@@ -8,11 +8,7 @@ import { schedulingReference } from "./conductor/routes/scheduling-reference.ts"
 import { withDecisionLog } from "./decision-log.ts";
 import { clusterDoor } from "./master/http-cluster.ts";
 import { masterMethods } from "./master/master-service.ts";
-import {
-  fallbackOf,
-  orchestratorDoor,
-  OrchestratorJobStatus,
-} from "./orchestrator/http-orchestrator.ts";
+import { orchestratorDoor, OrchestratorJobStatus } from "./orchestrator/http-orchestrator.ts";
 import { orchestratorMethods } from "./orchestrator/orchestrator-service.ts";
 import { platformDoor, PlatformJobStatus } from "./platform/http-platform.ts";
 
@@ -20,11 +16,11 @@ export const COMPATIBILITY_APIS: CompatibilityApis = {
   schemas: [OrchestratorJobStatus, PlatformJobStatus],
   reference: schedulingReference,
   ownRoutes: conductorDoor,
-  routes: (app, serverId, settings) => {
+  routes: (app, serverId) => {
     takeJsonOfAnyForm(app);
     platformDoor(app);
     clusterDoor(app, serverId);
-    orchestratorDoor(app, fallbackOf(settings));
+    orchestratorDoor(app);
   },
   // A service's name is taken from the path of one of its methods, `/package.Service/Method`.
   grpcServices: [MasterServiceService, OrchestratorService].map(({ listJobs: { path } }) =>
@@ -34,7 +30,7 @@ export const COMPATIBILITY_APIS: CompatibilityApis = {
     const context = settings ? withDecisionLog(options.context, settings) : options.context;
     return [
       ...Object.values(masterMethods({ ...options, context })),
-      ...Object.values(orchestratorMethods(context, fallbackOf(settings))),
+      ...Object.values(orchestratorMethods(context)),
     ];
   },
 };

@@ -1,6 +1,7 @@
 /** Builds the `Config` of a server from its settings, and refuses combinations that are unsafe. */
 import { isIPv4 } from "node:net";
 
+import type { Retries } from "../engine/jobs/domain/job-spec.ts";
 import type { ClaimRules, SingleSignOnConfig, TokenRules } from "../access/domain/access.ts";
 import { AppError } from "../base/errors.ts";
 import { memberNamed } from "../base/json/typed-values.ts";
@@ -77,10 +78,8 @@ export interface CompatibilityConfig {
   readonly isTemporary?: boolean | undefined;
   /** A further port for gRPC. It may be the HTTP port. */
   readonly grpcPort?: number | undefined;
-  /** For jobs of the orchestrator's API whose task does not say. */
-  readonly maxAttempts?: number | undefined;
-  readonly retryBaseMs?: number | undefined;
-  readonly retryMaxMs?: number | undefined;
+  /** What the keys `retry.*` say. Absent: none is set. */
+  readonly retries?: Retries | undefined;
   /** Where access decisions about calls of the compatibility services go: `stdout`, `stderr`, the path of a file, or `off`. */
   readonly decisionLog?: string | undefined;
   /** The server was told to join a cluster. Without an address, it was only told that it is not the first server. */

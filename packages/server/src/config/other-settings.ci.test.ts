@@ -238,7 +238,7 @@ describe("settings of other schedulers", () => {
     assert.equal(config.databaseUrl, "postgres://me:@db:5432/jobs");
     assert.deepEqual(config.compatibility, {
       ...{ isTemporary: false, grpcPort: 50_051, decisionLog: undefined },
-      ...{ maxAttempts: 5, retryBaseMs: 2_000, retryMaxMs: 60_000 },
+      retries: { maxAttempts: 5, retry: { baseMs: 2_000, maxMs: 60_000 } },
     });
     assert.match(warnings.join("\n"), /^[^\n]*listens on 127\.0\.0\.1 only[^\n]*$/);
   });

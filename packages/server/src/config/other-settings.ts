@@ -45,11 +45,20 @@ export function translateOthers(values: OtherValues, sink: SettingSink): Compati
     isTemporary,
     ...translateJoin(values),
     grpcPort: translateAddress(values, sink),
-    maxAttempts: values.parsed("retry.max_attempts", whole(1, MAX_ATTEMPTS_MAX)),
-    retryBaseMs: values.parsed("retry.initial_backoff", duration(RETRY_BASE_MS_MAX)),
-    retryMaxMs: values.parsed("retry.max_backoff", duration(RETRY_MAX_MS_MAX)),
+    retries: translateRetries(values),
     decisionLog:
       values.flag("log.audit_enabled") === false ? "off" : values.text("log.audit_output"),
+  };
+}
+
+function translateRetries(values: OtherValues): CompatibilityConfig["retries"] {
+  const maxAttempts = values.parsed("retry.max_attempts", whole(1, MAX_ATTEMPTS_MAX));
+  const baseMs = values.parsed("retry.initial_backoff", duration(RETRY_BASE_MS_MAX));
+  const maxMs = values.parsed("retry.max_backoff", duration(RETRY_MAX_MS_MAX));
+  if ((maxAttempts ?? baseMs ?? maxMs) === undefined) return undefined;
+  return {
+    ...(maxAttempts !== undefined && { maxAttempts }),
+    ...((baseMs ?? maxMs) !== undefined && { retry: { baseMs, maxMs } }),
   };
 }
 

@@ -5,6 +5,7 @@
  * This file also stops a server whose database was restored under it. The server's memory of workers and running attempts would no longer
  * match the tables.
  */
+import type { Retries } from "./jobs/domain/job-spec.ts";
 import type { Logger } from "pino";
 
 import type { Finding } from "../base/finding.ts";
@@ -89,6 +90,8 @@ export interface EngineOptions {
   readonly idempotencyMs: () => number;
   /** See {@link StopsOptions.usualAttemptTimeoutMs}. */
   readonly usualAttemptTimeoutMs?: (() => number) | undefined;
+  /** For jobs whose spec and task set none. An option that is not configured is absent. */
+  readonly usualRetries?: Retries | undefined;
   /** @default nothing is traced */
   readonly spans?: JobSpans | undefined;
   /** The keys that encrypt secrets. @default none: there can be no secrets */
@@ -288,7 +291,7 @@ export function wireDispatch(core: Core) {
     epoch: lease.epoch,
   });
   const sealedStreams = new SealedStreams({ ...core, workers, announce });
-  const { insert: insertJobs } = new OwnedJobs(lanes, placement);
+  const { insert: insertJobs } = new OwnedJobs(lanes, placement, core.usualRetries);
   return {
     ...dependencies,
     ...{

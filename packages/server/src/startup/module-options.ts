@@ -55,6 +55,7 @@ export async function moduleOptions(
   return {
     ...config,
     usualAttemptTimeoutMs: () => settings.config.attemptTimeoutMs,
+    usualRetries: config.compatibility?.retries,
     idempotencyMs: () => settings.config.idempotencyMs,
     valueBucket: config.valueBucket && {
       ...config.valueBucket,

@@ -70,9 +70,9 @@ describe("manifests", () => {
     const { deploy, stored } = aPlace(t);
     const old = await deploy([aTask("a", { on: "placed", limits: [ORDER] })]);
     await deploy([aTask("a")]);
-    assert.equal(await stored(), "a 10, a/limit 1, a on placed");
+    assert.equal(await stored(), "a -, a/limit 1, a on placed");
     await old.drain();
-    assert.equal(await stored(), "a 10");
+    assert.equal(await stored(), "a -");
   });
 
   it("roll a function's definition back with its code", async (t) => {
@@ -121,6 +121,17 @@ describe("manifests", () => {
       assert.deepEqual(booked, [0, 0, 1, 2, 3, 4]);
     });
 
+  it("keep an operator's change of a task when a newer SDK leaves out the default attempts", async (t) => {
+    const { client, deploy, stored } = aPlace(t);
+    const code = (options: object) => [aTask("a", options), aTask("b", options)];
+    await (await deploy(code({ maxAttempts: 10 }))).drain();
+    await client.tasks.put({ name: "b", maxAttempts: 7 });
+
+    await deploy(code({}));
+
+    assert.equal(await stored(), "a -, b 7");
+  });
+
   it("keep an operator's changes through restarts and rollbacks, until newer code changes the same thing", async (t) => {
     const { client, deploy, stored, warnings } = aPlace(t);
     const code = (count: number) => [
@@ -134,10 +145,10 @@ describe("manifests", () => {
     for (const { id } of await client.appEvents.subscriptions())
       await client.appEvents.unsubscribe(id);
     for (const count of [2, 1]) await (await deploy(code(count))).drain();
-    assert.equal(await stored(), "a 10, b 7, a/limit 9");
+    assert.equal(await stored(), "a -, b 7, a/limit 9");
     assert.equal(new Set(warnings.filter((one) => one.includes("overrides its code"))).size, 4);
     await deploy(code(3));
-    assert.equal(await stored(), "a 10, b 7, a/limit 3");
+    assert.equal(await stored(), "a -, b 7, a/limit 3");
   });
 
   it("restore what a producer has omitted when it put the task", async (t) => {
@@ -174,13 +185,13 @@ describe("manifests", () => {
     const code = (name: string) => [aTask(name, { on: "placed" }).schedule(RARELY)];
     await (await deploy(code("a"), { source: "shop" })).drain();
     await deploy([aTask("b")], { source: "shop" });
-    assert.equal(await stored(), "a 10, b 10, a on placed, schedule a");
+    assert.equal(await stored(), "a -, b -, a on placed, schedule a");
     assert.deepEqual(
       await risks(),
       ["schedule", "subscription", "task"].map((one) => `risk: ${one}_undeclared`),
     );
     await deploy(code("b"), { source: "shop", prune: true });
-    assert.equal(await stored(), "b 10, b on placed, schedule b");
+    assert.equal(await stored(), "b -, b on placed, schedule b");
     assert.deepEqual(await risks(), []);
   });
 
@@ -226,7 +237,7 @@ describe("manifests", () => {
     const [left] = await client.appEvents.subscriptions();
     await client.appEvents.unsubscribe(left?.id ?? "");
     await named("a");
-    assert.equal(await stored(), "a 10, b 10, b on placed");
+    assert.equal(await stored(), "a -, b -, b on placed");
     await next.drain();
     assert.match(await stored(), /a on placed/);
   });
@@ -235,9 +246,9 @@ describe("manifests", () => {
     const { deploy, stored } = aPlace(t);
     await deploy([aTask("a", { on: "placed" })], { source: "shop" });
     const next = await deploy([aTask("b", { on: "placed" })], { source: "shop", prune: true });
-    assert.equal(await stored(), "a 10, b 10, b on placed");
+    assert.equal(await stored(), "a -, b -, b on placed");
     await next.drain();
-    assert.equal(await stored(), "a 10, b 10, a on placed");
+    assert.equal(await stored(), "a -, b -, a on placed");
   });
 
   it("give an event to one name of a task that is renamed under prune", async (t) => {
@@ -247,9 +258,9 @@ describe("manifests", () => {
     await named("a");
     const next = await named("b");
     await named("a");
-    assert.equal(await stored(), "a 10, b 10, b on placed");
+    assert.equal(await stored(), "a -, b -, b on placed");
     await next.drain();
-    assert.equal(await stored(), "a 10, a on placed");
+    assert.equal(await stored(), "a -, a on placed");
   });
 
   it("report two applications with one task, and refuse one that has other tables", async (t) => {

@@ -30,6 +30,8 @@ from ..worker.handler import JSON_TYPES, arguments_of, result_json
 from ..worker.outcome import is_refusal, outcome_of_error
 from .eager_job import EagerJob
 
+# The default of a server.
+_MAX_ATTEMPTS = 10
 _JOBS_KEPT_MAX = 10_000
 _SNOOZES_MAX = 100
 _BYTES_MAX = 100 * 1024 * 1024
@@ -186,7 +188,7 @@ def _leased(task: Task[..., Any], spec: dict[str, Any]) -> wire.LeasedJob:
         input=text,
         input_content_type=content_type,
         priority=spec.get("priority", 0),
-        max_attempts=spec.get("maxAttempts") or task.definition()["maxAttempts"],
+        max_attempts=spec.get("maxAttempts") or task.definition().get("maxAttempts", _MAX_ATTEMPTS),
         created_at=wire.Timestamp(seconds=int(datetime.now(UTC).timestamp())),
         tags=spec.get("tags"),
         is_at_most_once=False in (spec.get("idempotent"), task.definition().get("idempotent")),

@@ -238,9 +238,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
       settingsRoutes(api, options);
     };
     addPart(scope, native, "/api/v1");
-    addPart(scope, (part) =>
-      compat?.routes(part, options.serverId ?? (() => ""), options.compatSettings),
-    );
+    addPart(scope, (part) => compat?.routes(part, options.serverId ?? (() => "")));
   });
   return app;
 }

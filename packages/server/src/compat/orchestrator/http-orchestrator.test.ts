@@ -23,7 +23,7 @@ describe("POST /job", () => {
 
       assert.equal(response.statusCode, 201);
       assert.deepEqual(response.json(), { job_id: JOB_ID });
-      const fallback = { maxAttempts: 3, retry: undefined };
+      const fallback = { maxAttempts: 3 };
       assert.deepEqual(specs, [
         { task: "echo", input, fallback, tags: ["orchestrator"], mayLackLimitKey: true },
       ]);

@@ -1,6 +1,5 @@
 /** `POST /job` and `GET /job/{id}`, for clients of the orchestrator whose gRPC service is `orchestrator.Orchestrator`. */
 import { Type } from "@fastify/type-provider-typebox";
-import type { CompatibilitySettings } from "../../api/compatibility.ts";
 import type { HttpApp } from "../../api/http/app.ts";
 import { memberOf } from "../../api/http/json-body.ts";
 import { textOf } from "../../api/http/view-json.ts";
@@ -39,7 +38,7 @@ export const OrchestratorJobStatus = Type.Object(
   { $id: "OrchestratorJobStatus" },
 );
 
-export function orchestratorDoor(app: HttpApp, fallback: JobSpec["fallback"]): void {
+export function orchestratorDoor(app: HttpApp): void {
   app.post(
     "/job",
     {
@@ -61,7 +60,7 @@ export function orchestratorDoor(app: HttpApp, fallback: JobSpec["fallback"]): v
       const args = memberOf(exactJson(request.body, request.bodyText), "args");
       const { task } = request.body;
       const input = JSON.stringify(args ?? []);
-      const spec = { task, input, fallback, ...traceOf(request) };
+      const spec = { task, input, ...traceOf(request) };
       const jobId = await submitOrchestratorJob(request.operations, spec);
       return reply.code(201).header("location", `/job/${jobId}`).send({ job_id: jobId });
     },
@@ -91,14 +90,7 @@ export function orchestratorDoor(app: HttpApp, fallback: JobSpec["fallback"]): v
 }
 
 /** The orchestrator's default of `retry.max_attempts`. */
-const MAX_ATTEMPTS_DEFAULT = 3;
-
-/** What the keys `retry.*` say. */
-export function fallbackOf(settings: CompatibilitySettings | undefined): JobSpec["fallback"] {
-  const { maxAttempts, retryBaseMs: baseMs, retryMaxMs: maxMs } = settings?.compatibility ?? {};
-  const retry = (baseMs ?? maxMs) === undefined ? undefined : { baseMs, maxMs };
-  return { maxAttempts: maxAttempts ?? MAX_ATTEMPTS_DEFAULT, retry };
-}
+const FALLBACK = { maxAttempts: 3 };
 
 /** @returns the id of the job. One whose task is new or has no worker goes to a worker that pulls, see pull-queue.ts. */
 export async function submitOrchestratorJob(
@@ -106,7 +98,8 @@ export async function submitOrchestratorJob(
   spec: JobSpec,
 ): Promise<string> {
   const definition = { queue: PULL_QUEUE, heartbeatTimeoutMs: PULL_SILENT_MS_MAX };
-  return (await submitDefining(operations, { ...spec, tags: [PULL_QUEUE] }, definition)).jobId;
+  const job = { ...spec, tags: [PULL_QUEUE], fallback: FALLBACK };
+  return (await submitDefining(operations, job, definition)).jobId;
 }
 
 /** In the orchestrator's words. */

@@ -23,7 +23,6 @@ import { isUuid } from "../../base/job-id.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { NAME_CHARACTERS_MAX } from "../../base/limits.ts";
 import { PROCESS_BUDGET, TEXT_FACTOR } from "../../base/memory/memory-budget.ts";
-import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
 import type { JobView } from "../../engine/jobs/domain/job-view.ts";
 import {
   CompleteJobRequest,
@@ -53,10 +52,7 @@ const TASK_STATUSES = {
   not_found: "not_found",
 } as const;
 
-export function orchestratorMethods(
-  context: MethodContext,
-  fallback: JobSpec["fallback"],
-): Methods<typeof OrchestratorService> {
+export function orchestratorMethods(context: MethodContext): Methods<typeof OrchestratorService> {
   const service = OrchestratorService;
   const method = unaryMethods(context);
   const jobs = new PulledJobs();
@@ -66,7 +62,7 @@ export function orchestratorMethods(
     operations: Operations,
     call: IncomingCall,
   ): Promise<string> => {
-    const spec = { task, input: JSON.stringify(args), fallback, traceParent: traceParentOf(call) };
+    const spec = { task, input: JSON.stringify(args), traceParent: traceParentOf(call) };
     return submitOrchestratorJob(operations, spec);
   };
   return {

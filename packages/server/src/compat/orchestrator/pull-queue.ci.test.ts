@@ -6,20 +6,18 @@ import { anEngine, aPlayedWorker } from "../../../test/an-engine.ts";
 import { aDatabase } from "../../../test/database.ts";
 import { startGrpc } from "../../../test/grpc.ts";
 import { until } from "../../../test/until.ts";
-import type { CompatibilityConfig } from "../../config/config.ts";
 import { sql } from "../../db/sql.ts";
 import type { TaskDefinition } from "../../engine/queues/domain/task-view.ts";
 import { OrchestratorService as service } from "../gen/orchestrator/orchestrator.ts";
 
-async function aSite(t: TestContext, compatibility: CompatibilityConfig = {}) {
+async function aSite(t: TestContext) {
   const stops: (() => Promise<void>)[] = [];
   t.after(async () => {
     for (const stop of stops.toReversed()) await stop();
   });
   const db = await aDatabase(t);
   const engine = await anEngine(db, { after: (stop) => stops.push(stop) });
-  const compatSettings = { compatibility, access: undefined, audit: undefined };
-  const bench = await startGrpc({}, { entrance: engine.entrance, compatSettings });
+  const bench = await startGrpc({}, { entrance: engine.entrance });
   stops.push(async () => bench[Symbol.asyncDispose]());
   const pull = () => bench.answer(service.pullJob, { workerId: "go" });
   return {
@@ -129,17 +127,4 @@ describe("a job of the orchestrator's API", () => {
       assert.notEqual(await site.queueOf(jobId), "orchestrator");
     });
   }
-
-  it("is retried as the configuration says, unless its task says otherwise", async (t) => {
-    const { engine, operations, submit } = await aSite(t, { maxAttempts: 7, retryBaseMs: 2_000 });
-    const once = { name: "once", maxAttempts: 1, retry: { baseMs: 5 } };
-    const worker = await aPlayedWorker(engine, { tasks: [echo, once] });
-    const retriesOf = async (task: string): Promise<readonly unknown[]> => {
-      const { maxAttempts } = await operations.jobGet(await submit(task));
-      return [maxAttempts, (await worker.job()).options?.retry?.baseMs];
-    };
-
-    assert.deepEqual(await retriesOf("echo"), [7, 2_000]);
-    assert.deepEqual(await retriesOf("once"), [1, undefined]);
-  });
 });

@@ -13,6 +13,7 @@ import {
   type Permission,
   type Scope,
 } from "../../../base/scope.ts";
+import { MAX_ATTEMPTS_DEFAULT } from "../../../base/limits.ts";
 import { isJsonObject } from "../../../base/json/exact-json.ts";
 import {
   definitionHash,
@@ -177,8 +178,13 @@ function readOne(
     const hash = definitionHash(
       isJsonObject(definition) && sent.kind === "workflow" ? definition["definition"] : definition,
     );
+    const former = sent.kind === "task" &&
+      isJsonObject(definition) &&
+      definition["maxAttempts"] === undefined && {
+        formerHash: definitionHash({ ...definition, maxAttempts: MAX_ATTEMPTS_DEFAULT }),
+      };
     return {
-      declaration: { ...named, hash, ...(typeof ordered === "boolean" && { ordered }) },
+      declaration: { ...named, hash, ...former, ...(typeof ordered === "boolean" && { ordered }) },
       index,
       definition,
     };

@@ -324,10 +324,12 @@ function hasEnded(
   const now = declared.find((one) => keyOf(one) === keyOf(override));
   // A refused declaration is not written, so it cannot replace the operator's value.
   if (now?.isRefused === true) return false;
+  // An upgrade of the SDK is not a change of the code.
+  const isChanged = ![now?.hash, now?.formerHash].includes(override.declaredHash);
   return (
     override.isReset ||
     (now !== undefined && now.hash === override.ownHash) ||
-    (manifest.contentRank > override.lastManifestId && now?.hash !== override.declaredHash)
+    (manifest.contentRank > override.lastManifestId && isChanged)
   );
 }
 

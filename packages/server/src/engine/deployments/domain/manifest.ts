@@ -34,6 +34,8 @@ export interface Declaration extends Named {
   /** The task or workflow whose code declares it, see {@link targetOf}. */
   readonly target: string;
   readonly hash: string;
+  /** Of a task without `maxAttempts`: its hash from an SDK of 0.6, which filled in the default. */
+  readonly formerHash?: string | undefined;
   /** The event that a subscription listens to. */
   readonly event?: string | undefined;
   /** Whether a limit is ordered. Absent: the limit does not state it. */

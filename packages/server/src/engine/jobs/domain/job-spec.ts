@@ -28,7 +28,7 @@ export interface JobSpec extends OptionValues<typeof JOB_OPTIONS> {
   readonly mayLackLimitKey?: boolean | undefined;
   readonly retry?: RetryPolicy | undefined;
   /** Options that apply when neither the job nor its task sets them. They are not validated. */
-  readonly fallback?: Pick<JobSpec, "maxAttempts" | "retry"> | undefined;
+  readonly fallback?: Retries | undefined;
   /** Replaces the server's limit on the size of the result. Only owners set it, no API. */
   readonly resultBytesMax?: number | undefined;
   /** The step that a function runs next, for workers with deadlines. Only functions set it, no API. */
@@ -69,3 +69,6 @@ export type AroundSubmit = (
   specs: readonly JobSpec[],
   submit: (specs: readonly JobSpec[]) => Promise<readonly SubmitResult[]>,
 ) => Promise<readonly SubmitResult[]>;
+
+/** How often a job is tried, and how long it waits between attempts. */
+export type Retries = Pick<JobSpec, "maxAttempts" | "retry">;

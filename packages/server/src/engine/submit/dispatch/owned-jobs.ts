@@ -16,6 +16,7 @@ import { inheritTickets } from "../../ordering/transactions/tickets.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { JobStarter } from "./start-jobs.ts";
+import type { Retries } from "../../jobs/domain/job-spec.ts";
 import { withTaskDefaults, type CheckedJob } from "./submit-check.ts";
 import { drawJob, shareOfStep } from "../../queues/domain/version-routing.ts";
 
@@ -36,8 +37,10 @@ interface RoutedJob extends NumberedJob {
 export class OwnedJobs {
   readonly #lanes: Lanes;
   readonly #placement: JobStarter;
+  readonly #usualRetries: Retries | undefined;
 
-  constructor(lanes: Lanes, placement: JobStarter) {
+  constructor(lanes: Lanes, placement: JobStarter, usualRetries?: Retries) {
+    this.#usualRetries = usualRetries;
     this.#lanes = lanes;
     this.#placement = placement;
   }
@@ -100,7 +103,8 @@ export class OwnedJobs {
     const known = this.#lanes.task(namespaceId, spec.task);
     const isDefined = known !== undefined && !isWithoutDefinition(known);
     const task = isDefined ? known : { name: spec.task, ...known, ...owned.taskDefaults };
-    const job = withTaskDefaults(spec, lane, task, owned.limits, id);
+    const place = { lane, task, limits: owned.limits, usualRetries: this.#usualRetries };
+    const job = withTaskDefaults(spec, place, id);
     // `isOpaque` means that a limit needs a key from a stored or encrypted input, which the server cannot read. `refusal` then makes the
     // job fail instead of running outside that limit (connections/dispatch/opaque-jobs.ts). Leaving out options that are not needed is only
     // an optimisation: a job without any takes the faster insert, and its effect key is its id.

@@ -11,7 +11,7 @@ import { BULK_JOBS_MAX } from "../../../base/limits.ts";
 import type { SpecProblem } from "../../../base/names.ts";
 import { checkSpec, maxAttemptsOf } from "../../jobs/domain/check-spec.ts";
 import type { PermitsOfJob } from "../../limits/domain/job-limit.ts";
-import type { JobSpec, SubmitResult } from "../../jobs/domain/job-spec.ts";
+import type { Retries, JobSpec, SubmitResult } from "../../jobs/domain/job-spec.ts";
 import {
   DEFAULT_QUEUE,
   hasKey,
@@ -34,6 +34,8 @@ export interface SubmitCheckOptions {
   readonly db: Db;
   readonly lanes: Lanes;
   readonly payloadBytesMax: number;
+  /** From the server's configuration, for jobs whose spec and task set none. */
+  readonly usualRetries?: Retries | undefined;
   readonly onError: (error: unknown) => void;
 }
 
@@ -110,7 +112,7 @@ export class SubmitCheck {
 
   /** The fast path, which sends no statement. @returns undefined if anything needs a lookup or is wrong */
   admitNow(namespaceId: number, specs: readonly JobSpec[]): CheckedJob[] | undefined {
-    const { lanes } = this.#options;
+    const { lanes, usualRetries } = this.#options;
     const jobs: CheckedJob[] = [];
     let hasSchema = false;
     for (const spec of specs) {
@@ -124,7 +126,7 @@ export class SubmitCheck {
       if (lane === undefined || task === undefined || (problem ?? this.#problem(spec))) {
         return undefined;
       }
-      jobs.push(withTaskDefaults(spec, lane, task, limits));
+      jobs.push(withTaskDefaults(spec, { lane, task, limits, usualRetries }));
       hasSchema ||= task.inputSchema !== undefined;
     }
     if (!hasSchema) return jobs;
@@ -228,12 +230,12 @@ export class SubmitCheck {
     limits: PermitsOfJob | undefined,
     name: LaneName | undefined,
   ): CheckedJob {
-    const { lanes } = this.#options;
+    const { lanes, usualRetries } = this.#options;
     const task = lanes.task(namespaceId, spec.task);
     const isLimited = limits?.permits !== undefined;
     const lane = name && lanes.find(namespaceId, name.queue, name.task, isLimited, name.wants);
     if (lane === undefined || task === undefined) throw new Error(`${spec.task} was not looked up`);
-    return withTaskDefaults(spec, lane, task, limits);
+    return withTaskDefaults(spec, { lane, task, limits, usualRetries });
   }
 
   #selectorOf(namespaceId: number, spec: JobSpec, task: TaskDefinition | undefined): string {
@@ -273,14 +275,23 @@ export function isDelayed({ extra }: CheckedJob): boolean {
   return extra !== undefined && (extra.delayMs ?? extra.runAt) !== undefined;
 }
 
-/** A checked job, filled in with what its task's definition says. */
+interface JobPlace extends Pick<SubmitCheckOptions, "usualRetries"> {
+  readonly lane: Lane;
+  readonly task: TaskDefinition;
+  readonly limits: PermitsOfJob | undefined;
+}
+
+/** A checked job, filled in with what its task's definition says, and then with what the server's configuration says. */
 export function withTaskDefaults(
   spec: JobSpec,
-  lane: Lane,
-  task: TaskDefinition,
-  limits: PermitsOfJob | undefined,
+  { lane, task, limits, usualRetries }: JobPlace,
   id = newJobId(Date.now()),
 ): CheckedJob {
+  // The job of a durable function is not one of the user's tasks: its steps have their own retries.
+  const filled =
+    usualRetries === undefined || lane.isFunction
+      ? spec
+      : { ...spec, fallback: { ...spec.fallback, ...usualRetries } };
   return {
     id,
     lane,
@@ -289,8 +300,8 @@ export function withTaskDefaults(
     createdMs: undefined,
     priority: spec.priority ?? 0,
     input: spec.input,
-    maxAttempts: maxAttemptsOf(spec, task),
-    extra: newJobExtra(spec, task, lane.namespaceId, limits),
+    maxAttempts: maxAttemptsOf(filled, task),
+    extra: newJobExtra(filled, task, lane.namespaceId, limits),
     keyed: hasKey(spec) ? spec : undefined,
   };
 }
