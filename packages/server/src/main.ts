@@ -15,6 +15,7 @@ import { startEventHandlers } from "./compat/start-events.ts";
 import type { Config } from "./config/config.ts";
 import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./engine/jobs/domain/new-job.ts";
 import { engineModule } from "./engine/module.ts";
+import { startInputCheckThread } from "./engine/submit/dispatch/input-check-threads.ts";
 import { homeModule } from "./homes/module.ts";
 import { notificationModule } from "./notifications/module.ts";
 import { outboxModule } from "./outbox/module.ts";
@@ -129,6 +130,9 @@ export async function startServer(options: StartOptions): Promise<RunningServer>
   let freeHttpPort: FreePort | undefined;
   try {
     const prepared = { ...options, shutdown, ...(await prepareProcess({ ...options, shutdown })) };
+    const inputThread = startInputCheckThread().catch((err: unknown) =>
+      logger.error({ err }, "the thread for slow input checks cannot start"),
+    );
     const network = options.sockets === undefined ? await importNetworkApis() : undefined;
     freeHttpPort = await network?.listenDuringStartup(options.config, prepared.tls);
     const plugins = await startServerPlugins(options.config, logger, () => ({
@@ -161,6 +165,7 @@ export async function startServer(options: StartOptions): Promise<RunningServer>
 
     const firstKey = config.access?.makesFirstKey === true ? await makeFirstKey(db) : undefined;
 
+    await inputThread;
     const ports = await startApis(startup, {
       engine,
       database,

@@ -148,8 +148,6 @@ export const DOOR_RECORDS_MAX = 10_000;
 export const SECRET_CHARACTERS_MIN = 4;
 /** A private key with its certificates. */
 export const SECRET_CHARACTERS_MAX = 64 * 1024;
-/** An input with the values of its secrets. */
-export const SECRET_INPUT_CHARACTERS_MAX = 17 * 1024 * 1024;
 /** Each has queues, tasks and lanes of its own, up to the following numbers. */
 export const NAMESPACES_MAX = 1_000;
 /** API keys, ended ones included until they are pruned. */
@@ -417,11 +415,6 @@ export const RESPONSE_BYTES_MAX = 256 * 1024;
 export const LARGE_RESPONSES_MAX = 100;
 /** Repeats wait for the first request until it has run for this long. By then, it would have given up on its database. */
 export const REQUEST_RUNNING_MS_MAX = DATABASE_WAIT_MS_MAX + SECOND_MS;
-
-/** Checking one input against its schema. An ordinary check of the largest input takes a tenth of this. */
-export const INPUT_CHECK_MS_MAX = 200;
-/** Compiling the schemas and checking the inputs of one call. */
-export const INPUT_CHECKS_MS_MAX = 2 * SECOND_MS;
 
 /** Counts for display end here: exact below, "at least" from here on. */
 export const COUNT_MAX = 10_000;

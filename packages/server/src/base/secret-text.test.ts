@@ -1,8 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { SECRET_INPUT_CHARACTERS_MAX } from "./limits.ts";
-import { fillSecrets, mayNameSecrets, secretNames, type FilledInput } from "./secret-text.ts";
+import {
+  SECRET_INPUT_CHARACTERS_MAX,
+  fillSecrets,
+  mayNameSecrets,
+  secretNames,
+  type FilledInput,
+} from "./secret-text.ts";
 
 function fill(input: string, values: ReadonlyMap<string, string>): FilledInput {
   const secrets = new Map([...values].map(([name, value]) => [name, { value, tasks: [] }]));

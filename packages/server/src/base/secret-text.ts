@@ -1,6 +1,8 @@
 /** References to secrets in a job's input, `${secret.name}`. */
 import { readJson } from "./json/exact-json.ts";
-import { SECRET_INPUT_CHARACTERS_MAX } from "./limits.ts";
+
+/** An input with the values of its secrets. */
+export const SECRET_INPUT_CHARACTERS_MAX = 17 * 1024 * 1024;
 
 /** A value that an attempt was given. */
 export interface GivenSecret {

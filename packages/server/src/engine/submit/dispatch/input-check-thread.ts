@@ -1,9 +1,13 @@
-/** The program of a thread that checks inputs: answers the inputs of one call with their verdicts, within the call's time limit. */
+/**
+ * The program of a thread that checks inputs: answers the inputs of one call with their verdicts, within the call's time limit.
+ *
+ * Every server starts this thread. So it must not import `base/limits.ts` or anything else that loads the SDK, which would take most of
+ * its time and memory.
+ */
 import { parentPort } from "node:worker_threads";
 
-import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../../../base/limits.ts";
 import type { SchemaInput, Verdict } from "./input-schema.ts";
-import { InputSchemas } from "./input-schemas.ts";
+import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX, InputSchemas } from "./input-schemas.ts";
 
 /**
  * Time for compiling each schema that does not count against the call's time limit. Otherwise a call with 1,000 ordinary schemas would

@@ -24,13 +24,21 @@ const PROGRAM = new URL(
   import.meta.url,
 );
 
-/** Threads without a call. They are started when needed, and do not keep the process alive while idle. */
+/** Threads without a call. The first starts with the server, and the others when needed. They do not keep the process alive while idle. */
 const idle: Worker[] = [];
 /** Namespaces that have a call in a thread. */
 const busy = new Set<number>();
 /** By namespace: when a check last timed out. */
 const timedOutAtMs = new Map<number, number>();
 const waiting: { readonly namespaceId: number; readonly start: () => void }[] = [];
+
+/**
+ * Starts the first thread, and waits until it has checked an input. On a busy machine, even a small schema does not compile within its slice
+ * of the main thread, and a thread takes seconds to start. The first submit would wait for that, and its caller could time out.
+ */
+export async function startInputCheckThread(): Promise<void> {
+  if (idle.length === 0) await ask([{ schema: '{"type":"null"}', input: "null" }]);
+}
 
 /** @throws AppError resource_exhausted */
 export async function checkInThread(
@@ -69,9 +77,7 @@ function startNext(): void {
 }
 
 async function ask(inputs: readonly SchemaInput[]): Promise<readonly Verdict[]> {
-  // When the server runs from its TypeScript sources, the thread must resolve the SDK to its sources too.
-  const execArgv = import.meta.filename.endsWith(".ts") ? ["--conditions=source"] : [];
-  const thread = idle.pop() ?? new Worker(PROGRAM, { env: resolverOptions(), execArgv });
+  const thread = idle.pop() ?? new Worker(PROGRAM, { env: resolverOptions(), execArgv: [] });
   thread.ref();
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
   thread.postMessage(inputs);

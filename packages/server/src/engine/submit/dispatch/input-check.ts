@@ -15,14 +15,13 @@
 import { hasOpaque } from "@baton/sdk/internal";
 
 import { AppError, invalidWorkflow } from "../../../base/errors.ts";
-import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../../../base/limits.ts";
 import type { JobSpec } from "../../jobs/domain/job-spec.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
 import type { RunInput } from "../../jobs/domain/job-target.ts";
 import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 import { checkInThread } from "./input-check-threads.ts";
 import type { SchemaInput, Verdict } from "./input-schema.ts";
-import { InputSchemas } from "./input-schemas.ts";
+import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX, InputSchemas } from "./input-schemas.ts";
 
 /** If the checks of one call take at most this many steps, they run without a time limit. That is some milliseconds at worst. */
 const UNTIMED_COST_MAX = 2_000_000;

@@ -5,6 +5,11 @@
 import { withinTime } from "../../../base/time/within-time.ts";
 import { compileSchema, type InputSchema, type SchemaInput, type Verdict } from "./input-schema.ts";
 
+/** Checking one input against its schema. An ordinary check of the largest input takes a tenth of this. */
+export const INPUT_CHECK_MS_MAX = 200;
+/** Compiling the schemas and checking the inputs of one call. */
+export const INPUT_CHECKS_MS_MAX = 2_000;
+
 /** Characters of the schemas that are kept; a compiled one takes about ten times its text. */
 const KEPT_CHARACTERS_MAX = 4 * 1024 * 1024;
 const KEPT_MAX = 1_000;
