@@ -185,15 +185,24 @@ function isOtherKey(error: unknown): boolean {
   );
 }
 
+const CLAIM_RULES: ReadonlyMap<string, { readonly reason: string; readonly setting: string }> =
+  new Map([
+    ["aud", { reason: "wrong_audience", setting: "BATON_JWT_AUDIENCE (security.jwt.audience)" }],
+    ["iss", { reason: "wrong_issuer", setting: "BATON_JWT_ISSUER (security.jwt.issuer)" }],
+  ]);
+
 function explain(error: unknown): AppError {
   if (error instanceof AppError) return error;
   if (error instanceof errors.JWTExpired) return refusal("expired", "The token has expired.");
   if (error instanceof errors.JWTClaimValidationFailed) {
     const claim = error.claim;
     if (claim === "nbf") return notYetValid();
-    const reason =
-      claim === "aud" ? "wrong_audience" : claim === "iss" ? "wrong_issuer" : "unknown";
-    return refusal(reason, `The token is not for this server: its claim ${claim} is wrong.`);
+    const { reason = "unknown", setting } = CLAIM_RULES.get(claim) ?? {};
+    const remedy = setting === undefined ? "" : ` It must match the server's setting ${setting}.`;
+    return refusal(
+      reason,
+      `The token is not for this server: its claim ${claim} is wrong.${remedy}`,
+    );
   }
   if (error instanceof errors.JWSInvalid || error instanceof errors.JWTInvalid) {
     return refusal("unknown", "The token is malformed.");
