@@ -68,7 +68,11 @@ export function loadConfig({ options = {}, environment, directory }: LoadOptions
   const compatibility = translateOthers(others, settings);
   const { given, unreadable } = settings.readAll();
   if (environment["CONDUCTOR_PROFILE"] && !given.has("BATON_METRICS_PREFIX")) {
-    given.set("BATON_METRICS_PREFIX", { value: "conductor", from: "variable CONDUCTOR_PROFILE" });
+    const from = "variable CONDUCTOR_PROFILE";
+    given.set("BATON_METRICS_PREFIX", { value: "conductor", from });
+    // Baton's Grafana dashboard and alerts need its own names too. The start scripts set the extra prefix `conductor`.
+    if ((given.get("BATON_METRICS_EXTRA_PREFIX")?.value ?? "conductor") === "conductor")
+      given.set("BATON_METRICS_EXTRA_PREFIX", { value: "baton", from });
   }
   const config = configOf(given, environment, others.peek("scheduler.host"), settings);
   if (config.access !== undefined && unreadable.size > 0) throw [...unreadable.values()][0];
