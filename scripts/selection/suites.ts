@@ -309,7 +309,7 @@ export const SUITES: readonly Suite[] = [
     inputs: [
       "{Makefile,compose.yaml,config/*.yaml}",
       "scripts/{client,client.ts,master-client/**,start-*,stop-cluster,launch.mjs}",
-      `${SERVER}/{config/**,cli/cluster/**,api/http/openapi.ts,compat/conductor/routes/schedul*.ts}`,
+      `${SERVER}/{config/**,cli/cluster/**,local-cluster/**,api/http/openapi.ts,compat/conductor/routes/schedul*.ts}`,
       "packages/tasks/src/{image-processing,test-data}.ts",
     ],
   },
@@ -349,9 +349,9 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "Kafka",
-    tests: [`${SERVER_TESTS}/kafka.slow.test.ts`],
+    tests: [`${SERVER_TESTS}/{kafka,kafka-requests}.slow.test.ts`],
     inputs: [
-      `${SERVER}/{kafka/**,compat/conductor/kafka-events.ts}`,
+      `${SERVER}/{kafka/**,compat/platform/**,compat/conductor/kafka-events.ts}`,
       `${SERVER}/plugins/{source-calls,job-of-body,event-feed,event-queues}.ts`,
       "node_modules/@platformatic/kafka",
     ],

@@ -11,6 +11,7 @@ import type { AppError } from "./base/errors.ts";
 import { queueHandlers } from "./compat/conductor/events/queue-handlers.ts";
 import { handlerSource } from "./compat/conductor/kafka-events.ts";
 import { conductorTranslations } from "./compat/conductor/translations.ts";
+import { platformMessages } from "./compat/platform/platform-message.ts";
 import { startEventHandlers } from "./compat/start-events.ts";
 import type { Config } from "./config/config.ts";
 import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./engine/jobs/domain/new-job.ts";
@@ -139,6 +140,7 @@ export async function startServer(options: StartOptions): Promise<RunningServer>
       db,
       handlers: handlerSource(engine.entrance),
       refused: engine.refusedMessages,
+      otherRequest: platformMessages(engine.entrance),
     }));
     shutdown.add("plugins", plugins.close);
 

@@ -7,6 +7,7 @@ import {
   type EventSource,
   type Plugin,
   type SourceContext,
+  type SourceMessage,
 } from "@baton/sdk";
 
 import { memberOf } from "../api/http/json-body.ts";
@@ -39,6 +40,15 @@ export interface KafkaParts {
   /** The topics of event handlers. */
   readonly handlers?: MessageSource;
   readonly refused?: RefusedMessages;
+  /** @returns undefined unless the message is a request of a compatibility API */
+  readonly otherRequest?: (body: Buffer, message: SourceMessage) => OtherRequest | undefined;
+}
+
+export interface OtherRequest {
+  /** Safe to repeat. @returns the id of what it has created */
+  readonly run: () => Promise<string>;
+  /** The request as `POST /api/v1/jobs` would take it. Undefined unless it asks for a single job. */
+  readonly asJob: () => Buffer | undefined;
 }
 
 const NO_TOPICS: MessageSource = {
@@ -142,11 +152,11 @@ function exporter(topic: string, sender: KafkaSender): EventListener {
   };
 }
 
-/** Each message is a job as `POST /api/v1/jobs` takes it, or an app event. */
+/** Each message is a job as `POST /api/v1/jobs` takes it, an app event, or a request of a compatibility API. */
 function jobSource(
   config: KafkaSettings,
   name: string,
-  { enqueue, db, refused }: SourceContext & KafkaParts,
+  { enqueue, db, refused, otherRequest }: SourceContext & KafkaParts,
 ): MessageSource {
   let ordered: ReadonlySet<unknown> = new Set();
   const mayBeOrdered = (value: Buffer | undefined): boolean => {
@@ -170,14 +180,17 @@ function jobSource(
     onJoined: (group) => topicGroupPut(db, name, group),
     submitsOf: ({ value }, key, namespace) => {
       const body = value ?? Buffer.alloc(0);
-      const run = (): Promise<string> => enqueue(body, { key, namespace });
+      const other = otherRequest?.(body, { key, namespace });
+      const run = other?.run ?? ((): Promise<string> => enqueue(body, { key, namespace }));
       const isOrderedJob = mayBeOrdered(value);
       return [
         {
           run,
-          isOrdered: isOrderedJob || parseBrokerEvent(value) !== undefined,
+          // Such a request may replace a schedule that the message before it has created.
+          isOrdered: isOrderedJob || other !== undefined || parseBrokerEvent(value) !== undefined,
           onRefused: async () => {
-            if (isOrderedJob) await refused?.block(key, namespace || "default", body);
+            const job = isOrderedJob && other === undefined ? body : other?.asJob();
+            if (job !== undefined) await refused?.block(key, namespace || "default", job);
           },
           resend: async () => {
             const jobId = await run();

@@ -1,13 +1,13 @@
 /** What an event source can do. The key of its message makes each call safe to repeat. */
-import { escapeOpaque, HEAP_BYTES } from "@baton/sdk/internal";
+import { escapeOpaque } from "@baton/sdk/internal";
 import type { SourceContext, SourceMessage } from "@baton/sdk";
 
 import { brokerEventOf } from "../api/rest/app-events/broker-event.ts";
 import type { Entrance } from "../app/entrance.ts";
 import type { Operations } from "../app/operations.ts";
 import { AppError, ERRORS } from "../base/errors.ts";
-import { heldBytesOf } from "../base/json/json-outline.ts";
 import { PROCESS_BUDGET } from "../base/memory/memory-budget.ts";
+import { messageBytesOf } from "../base/memory/message-bytes.ts";
 import type { Caller } from "../base/scope.ts";
 import { bodyText, jobOfBody } from "./job-of-body.ts";
 
@@ -48,7 +48,7 @@ export function sourceCalls(
     enqueue: async (job, message) =>
       enter(
         message,
-        bytesOf(job instanceof Uint8Array ? job : bodyText(job)),
+        messageBytesOf(job instanceof Uint8Array ? job : bodyText(job)),
         async (operations) => {
           const event = brokerEventOf(job, message.key);
           if (event !== undefined) return (await operations.appEventEmit(event)).id;
@@ -62,7 +62,7 @@ export function sourceCalls(
         },
       ),
     startRun: async (workflow, input, message) =>
-      enter(message, bytesOf(JSON.stringify(input ?? null)), async (operations) => {
+      enter(message, messageBytesOf(JSON.stringify(input ?? null)), async (operations) => {
         const request = {
           workflow,
           input: escapeOpaque(JSON.stringify(input ?? null)),
@@ -72,7 +72,7 @@ export function sourceCalls(
         return (await operations.runStart(request)).runId;
       }),
     signalRun: async ({ runId, name, payload = null }, message) =>
-      enter(message, bytesOf(JSON.stringify(payload)), async (operations) => {
+      enter(message, messageBytesOf(JSON.stringify(payload)), async (operations) => {
         await operations.runSignal(runId, {
           name,
           payload: escapeOpaque(JSON.stringify(payload)),
@@ -80,12 +80,4 @@ export function sourceCalls(
         });
       }),
   };
-}
-
-/** A source may make all its calls at once, so none keeps its text while it waits. @throws AppError payload_too_large */
-function bytesOf(json: Uint8Array | string): number {
-  const bytes = heldBytesOf(json);
-  if (bytes <= HEAP_BYTES / 4) return bytes;
-  const message = `The message has ${json.length} bytes, and would take about ${bytes} when parsed. Send a smaller one.`;
-  throw new AppError("payload_too_large", message);
 }

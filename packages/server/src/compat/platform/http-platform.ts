@@ -5,24 +5,19 @@
  */
 import { Type } from "@fastify/type-provider-typebox";
 import type { HttpApp } from "../../api/http/app.ts";
-import { memberOf } from "../../api/http/json-body.ts";
 import { textOf } from "../../api/http/view-json.ts";
-import { parseOptionalInstant } from "../../requests/instant.ts";
 import { withJsonMembers } from "../../api/rest/jobs/job-json.ts";
 import { traceOf } from "../../api/rest/jobs/job-submit.ts";
 import { refusals } from "../../api/rest/refusals.ts";
 import type { Operations } from "../../app/operations.ts";
-import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
 import { isUuid } from "../../base/job-id.ts";
-import { exactJson } from "../../base/json/exact-json.ts";
-import { optional, orNull } from "../../base/schema.ts";
+import { orNull } from "../../base/schema.ts";
 import type { JobState } from "../../engine/jobs/domain/job.ts";
 import type { JobView } from "../../engine/jobs/domain/job-view.ts";
 import type { RunView } from "../../workflows/runs/domain/run-view.ts";
-import { submitDefining } from "../submit-defining.ts";
-import { putCron } from "./platform-cron.ts";
-import { DagJobs, dagStatusJson, keepDag, startDag, type PlatformStatus } from "./platform-dag.ts";
+import { dagStatusJson, type PlatformStatus } from "./platform-dag.ts";
+import { PlatformRequest, takeRequest } from "./platform-request.ts";
 
 const STATUSES = ["Pending", "In-Progress", "Completed", "Failed"] as const;
 
@@ -35,13 +30,6 @@ const STATUS_OF = {
   dead: "Failed",
   cancelled: "Failed",
 } as const satisfies Record<JobState, PlatformStatus>;
-
-const TYPES = new Map<string, "one-time" | "cron" | "dag">([
-  ["one-time", "one-time"],
-  ["once", "one-time"],
-  ["cron", "cron"],
-  ["dag", "dag"],
-]);
 
 export const PlatformJobStatus = Type.Object(
   {
@@ -75,31 +63,7 @@ export function platformDoor(app: HttpApp): void {
           "name is the task, payload its input. schedule is the start time, or the expression of a cron job or a " +
           "recurring DAG. With type dag, jobs start when their dependencies have succeeded, and name is only a label.",
         tags: ["compatibility"],
-        body: Type.Object(
-          {
-            name: Type.String({ description: "Task name; any label for type dag." }),
-            type: optional(Type.String({ description: "one-time (default), cron or dag." })),
-            schedule: optional(
-              Type.String({
-                description: "RFC 3339 with an offset, or a cron expression such as 0 9 * * 1-5.",
-              }),
-            ),
-            priority: optional(Type.Integer({ description: "Higher first. Default: 0." })),
-            payload: Type.Optional(Type.Unknown({ description: "Any JSON. Absent: null." })),
-            jobs: Type.Optional(DagJobs),
-            job_id: optional(
-              Type.String({ description: "The cron job or recurring DAG that this one replaces." }),
-            ),
-            on_conflict: optional(
-              Type.Enum(["replace", "add"], {
-                type: "string",
-                description:
-                  "What a cron job does to a different one of its name: replace, or add to run beside it. Absent: the request is refused.",
-              }),
-            ),
-          },
-          { additionalProperties: false },
-        ),
+        body: PlatformRequest,
         response: {
           201: Type.Object({
             job_id: Type.String(),
@@ -111,56 +75,19 @@ export function platformDoor(app: HttpApp): void {
       },
     },
     async (request, reply) => {
-      const { operations } = request;
-      const { name, schedule, jobs } = request.body;
-      const [priority, jobId] = [
-        request.body.priority ?? undefined,
-        request.body.job_id ?? undefined,
-      ];
-      const type = typeOf(request.body.type ?? "one-time");
-      const body = exactJson(request.body, request.bodyText);
-      const payload = memberOf(body, "payload") ?? null;
-      // No cron expression begins like a date.
-      const isRecurring =
-        type === "cron" || (type === "dag" && !/^(\d{4}-|$)/.test(schedule ?? ""));
-      refuseUnfitting(type, jobs, isRecurring ? undefined : jobId);
-      const dag = jobs && { name, priority, jobs, body };
-      const answer = (id: string, warnings: readonly string[] = []) =>
-        reply
-          .code(201)
-          .header("location", `/api/job-status/${encodeURIComponent(id)}`)
-          .send({
-            job_id: id,
-            status: "Pending",
-            ...(warnings.length > 0 && { warnings: [...warnings] }),
-          });
-      if (isRecurring) {
-        const task = dag ? await keepDag(operations, dag) : name;
-        const cron = {
-          name,
-          jobId,
-          onConflict: request.body.on_conflict ?? undefined,
-          cron: schedule ?? "",
-          task,
-          priority: dag ? undefined : priority,
-          payload,
-        };
-        const { id, warnings } = await putCron(operations, cron);
-        return answer(id, warnings);
-      }
-      const runAt = parseOptionalInstant("schedule", schedule);
-      const start = {
-        input: JSON.stringify(payload),
-        ...(runAt && { runAt }),
-        ...traceOf(request),
-      };
-      if (dag) return answer(await startDag(operations, dag, start));
-      const { jobId: id, warning } = await submitDefining(
-        operations,
-        { task: name, priority, ...start },
-        {},
+      const { id, warnings } = await takeRequest(
+        request.operations,
+        request,
+        traceOf(request) ?? {},
       );
-      return answer(id, warning === undefined ? [] : [warning]);
+      return reply
+        .code(201)
+        .header("location", `/api/job-status/${encodeURIComponent(id)}`)
+        .send({
+          job_id: id,
+          status: "Pending",
+          ...(warnings.length > 0 && { warnings: [...warnings] }),
+        });
     },
   );
 
@@ -204,29 +131,8 @@ async function jobOrRun(operations: Operations, id: string): Promise<JobView | R
   }
 }
 
-/** @throws AppError invalid_argument: what would have no effect */
-function refuseUnfitting(type: string, jobs: unknown, unusedJobId: string | undefined): void {
-  const refuse = (field: string, rule: string): never => {
-    throw new AppError("invalid_argument", `${field} ${rule}`, { field });
-  };
-  if (type === "dag" && jobs === undefined) refuse("jobs", "is missing: a dag needs its jobs");
-  if (type === "one-time" && jobs !== undefined) refuse("jobs", "must be absent for type one-time");
-  if (unusedJobId !== undefined) refuse("job_id", "must be absent without a cron expression");
-}
-
 /** The job or run of a schedule's latest tick that has one. @throws AppError schedule_not_found */
 async function latestJobId(operations: Operations, schedule: string): Promise<string | undefined> {
   const { items } = await operations.tickList({ schedule });
   return items.find((tick) => tick.jobState !== undefined)?.jobId;
-}
-
-/** @throws AppError invalid_argument */
-function typeOf(text: string): "one-time" | "cron" | "dag" {
-  const type = TYPES.get(text.toLowerCase());
-  if (type !== undefined) return type;
-  throw new AppError(
-    "invalid_argument",
-    `type must be one-time, cron or dag, got ${JSON.stringify(cutText(text, 80))}`,
-    { field: "type" },
-  );
 }

@@ -19,7 +19,8 @@ export interface CronRequest {
   readonly payload: unknown;
 }
 
-const DESCRIPTION = "A cron job of POST /api/jobs.";
+/** Marks the schedules that this API has created. */
+export const DESCRIPTION = "A cron job of POST /api/jobs.";
 
 /** This API has no templates, so a payload with `${secret.name}` or `${tick.at}` must reach the handler as it is. */
 function asTemplateText(payload: unknown): string {

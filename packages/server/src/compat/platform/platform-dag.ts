@@ -1,5 +1,5 @@
 /** Jobs that depend on each other, as clients of the job platform send them: a run of a workflow that is sent with it. */
-import { Type } from "@fastify/type-provider-typebox";
+import { Type } from "typebox";
 import { memberOf } from "../../api/http/json-body.ts";
 import { withJsonMembers } from "../../api/rest/jobs/job-json.ts";
 import type { Operations } from "../../app/operations.ts";
@@ -67,7 +67,7 @@ export interface DagRequest {
 export async function startDag(
   operations: Operations,
   dag: DagRequest,
-  start: Pick<RunRequest, "input" | "runAt" | "traceParent">,
+  start: Pick<RunRequest, "input" | "runAt" | "traceParent" | "idempotencyKey">,
 ): Promise<string> {
   const { runId } = await operations
     .runStart({ definition: definitionOf(dag), ...start })
