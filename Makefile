@@ -20,7 +20,7 @@ fmt: ## format everything
 	npm run format
 check vet lint staticcheck: ## run all gates without tests
 	npm run verify -- --no-tests
-run-master: ## run a server with the metric names of proto.MasterService, and the file in config/ for CONDUCTOR_PROFILE
+run-master: ## run a server that also has the metric names of proto.MasterService, with the file in config/ for CONDUCTOR_PROFILE
 	CONDUCTOR_PROFILE=$(or $(CONDUCTOR_PROFILE),development) $(BATON) server
 run-scheduler run-job-submission: ## run a server
 	$(BATON) server
@@ -28,9 +28,9 @@ run-worker run-job-executor: ## run a worker
 	$(BATON) worker
 cluster: ## start one server and one worker in the background
 	scripts/start-cluster
-ha-cluster: ## start three servers and three workers on one database, which has no failover (see ha-cluster-full)
+ha-cluster: ## start three servers and three workers, on three PostgreSQL nodes if Patroni and etcd are installed
 	scripts/start-ha-cluster
-ha-cluster-full: ## start them on three PostgreSQL nodes with Raft-backed failover; needs Patroni and etcd
+ha-cluster-full: ## the same, but fail if Patroni or etcd is missing
 	scripts/start-ha-cluster --full
 stop: ## stop them; jobs stay
 	scripts/stop-cluster

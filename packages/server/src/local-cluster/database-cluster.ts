@@ -35,7 +35,7 @@ export interface DatabaseCluster {
 }
 
 /** Of Debian and Ubuntu. */
-const PACKAGES = ["etcd-server", "patroni", "postgresql"];
+export const INSTALL_COMMAND = "apt-get install --yes etcd-server patroni postgresql";
 const READY_MS_MAX = 120_000;
 const POLL_MS = 300;
 const ANSWER_MS_MAX = 2_000;
@@ -305,14 +305,16 @@ function environmentOf(home: string): NodeJS.ProcessEnv {
 export async function requirePrograms(): Promise<string> {
   const found = findPrograms();
   if (found !== undefined) return found;
-  const install = ["apt-get", "install", "--yes", ...PACKAGES];
-  const needed = `etcd, Patroni and PostgreSQL are needed. On Debian and Ubuntu: ${install.join(" ")}`;
+  const needed = `etcd, Patroni and PostgreSQL are needed. On Debian and Ubuntu: ${INSTALL_COMMAND}`;
   if (process.stdin.isTTY && process.getuid?.() === 0) {
     const terminal = createInterface({ input: process.stdin, output: process.stderr });
     const answer = await terminal.question(`\n${needed}\nInstall them now? [y/N] `);
     terminal.close();
     if (/^y/i.test(answer)) {
-      await once(spawn("apt-get", install.slice(1), { stdio: "inherit" }), "exit");
+      await once(
+        spawn("apt-get", INSTALL_COMMAND.split(" ").slice(1), { stdio: "inherit" }),
+        "exit",
+      );
       const installed = findPrograms();
       if (installed !== undefined) return installed;
     }
@@ -320,7 +322,8 @@ export async function requirePrograms(): Promise<string> {
   throw new CliError("missing_program", needed);
 }
 
-function findPrograms(): string | undefined {
+/** @returns the directory of PostgreSQL's programs; undefined if it, Patroni or etcd is not installed */
+export function findPrograms(): string | undefined {
   const folders = (process.env["PATH"] ?? "").split(path.delimiter);
   const isThere = (file: string): boolean => {
     try {

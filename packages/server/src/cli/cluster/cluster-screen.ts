@@ -6,6 +6,7 @@ import { commandName, paint } from "../output/terminal.ts";
 import { durationText } from "../output/time-text.ts";
 import { addressOf, installationsOf, type ClusterPlan } from "../../local-cluster/cluster-plan.ts";
 import type { ClusterProcess } from "../../local-cluster/cluster-process.ts";
+import { INSTALL_COMMAND } from "../../local-cluster/database-cluster.ts";
 
 export interface ClusterFacts {
   readonly plan: ClusterPlan;
@@ -14,6 +15,10 @@ export interface ClusterFacts {
   /** The option with which other commands find the cluster; empty for the usual place. */
   readonly directoryOption: string;
   readonly startMs: number;
+  /** Whether the programs for database failover are installed. */
+  readonly canBeFull: boolean;
+  /** The plan of the previous start in this directory. */
+  readonly before: ClusterPlan | undefined;
 }
 
 const { stderr } = process;
@@ -24,6 +29,8 @@ export function clusterText({
   directory,
   directoryOption,
   startMs,
+  canBeFull,
+  before,
 }: ClusterFacts): string {
   const baton = commandName();
   const width = Math.max(...processes.map(({ name }) => name.length)) + 2;
@@ -31,6 +38,7 @@ export function clusterText({
   const command = (text: string): string => `    ${paint("cyan", text, stderr)}`;
   const victim = processes.find(({ name }) => name === plan.servers.at(-1)?.name);
   const primary = processes.find(({ places }) => places.includes("primary"));
+  const install = canBeFull ? "" : `, install Patroni and etcd (${INSTALL_COMMAND}), and run`;
   const size = `${countText(plan.servers.length, "server")}, ${countText(plan.workers.length, "worker")}`;
   return [
     "",
@@ -76,9 +84,15 @@ export function clusterText({
     ...(plan.servers.length > 1 && processes.some(({ name }) => name === "postgres")
       ? [
           "",
-          "  These servers share one PostgreSQL. While it is down, the cluster accepts and starts no job.",
-          "  For three PostgreSQL nodes with Raft-backed failover (needs Patroni and etcd, and starts without these jobs):",
+          `  The database is single, so its loss stops the cluster. For failover${install}:`,
           command(`${startAgain(plan)} --full${directoryOption}`),
+        ]
+      : []),
+    ...(plan.databases.length > 0 && before?.databases.length === 0
+      ? [
+          "",
+          "  The earlier cluster has its jobs and schedules in another database. To run it again:",
+          command(`${startAgain(before)}${directoryOption}`),
         ]
       : []),
     "",

@@ -15,7 +15,7 @@ import {
   startCluster,
   stopCluster,
 } from "../../local-cluster/local-cluster.ts";
-import { requirePrograms } from "../../local-cluster/database-cluster.ts";
+import { findPrograms, requirePrograms } from "../../local-cluster/database-cluster.ts";
 import { requireProxy } from "../../local-cluster/local-proxy.ts";
 import { parseDuration, parseInteger, parseOneMore } from "../input/option-values.ts";
 import { countText } from "../../base/count-text.ts";
@@ -41,6 +41,7 @@ interface StartFlags extends DirectoryFlags {
   readonly tasks?: readonly string[];
   readonly freePorts?: true;
   readonly full?: true;
+  readonly fullIfInstalled?: true;
 }
 
 /** What one PostgreSQL with its usual settings has connections for. */
@@ -163,6 +164,10 @@ function startCommand(): Command {
     )
     .option("--full", "run three PostgreSQL nodes with Patroni and etcd, for automatic failover")
     .option(
+      "--full-if-installed",
+      "the same if Patroni, etcd and PostgreSQL are installed, and DATABASE_URL is not set",
+    )
+    .option(
       "--installations <n>",
       "several installations of this size behind HAProxy or nginx, with a standby for the first",
       parseInteger(1, INSTALLATIONS.length),
@@ -182,13 +187,19 @@ function startCommand(): Command {
       );
     const startedAtMs = performance.now();
     const directory = await directoryOf(flags);
+    const before = await readPlan(directory);
+    const canBeFull = findPrograms() !== undefined;
+    // A cluster that has had three nodes needs the programs again. On a single database, it would start without its jobs.
+    const wasFull = before !== undefined && before.databases.length > 0;
+    const mayBeFull =
+      flags.fullIfInstalled && databaseUrl === undefined && flags.installations === 1;
+    const isFull = flags.full ?? (mayBeFull === true && (canBeFull || wasFull));
     const usual = usualPlan({
       installationCount: flags.installations,
       serverCount: flags.servers,
       workerCount: flags.workers,
-      databaseCount: flags.full === true ? 3 : 0,
+      databaseCount: isFull ? 3 : 0,
     });
-    const before = await readPlan(directory);
     const plan = await nextPlan(before, usual, flags);
     // Checked before the stop, or a missing program would leave the user without any cluster.
     if (plan.databases.length > 0) await requirePrograms();
@@ -209,7 +220,9 @@ function startCommand(): Command {
       const directoryOption =
         flags.directory === undefined ? "" : ` --directory ${flags.directory}`;
       process.stderr.write(
-        forTerminal(clusterText({ plan, processes, directory, directoryOption, startMs })),
+        forTerminal(
+          clusterText({ plan, processes, directory, directoryOption, startMs, canBeFull, before }),
+        ),
       );
     } finally {
       steps.end();
