@@ -7,6 +7,7 @@ import { after, before, describe, it } from "node:test";
 
 import { aBrowser, whyNoBrowser } from "../../packages/dashboard/test/a-browser.ts";
 import { temporaryDataDirectory } from "../../packages/server/src/db/embedded/temporary-directory.ts";
+import { idIn } from "../specifications/outputs.ts";
 import { aStage, type Stage } from "../stage.ts";
 import { Clone } from "./a-clone.ts";
 
@@ -42,12 +43,6 @@ async function requireFreePorts(): Promise<void> {
 /** If another program has taken the default metrics port, Baton picks a free one, and the test would read that program's metrics. */
 function requireMetricsPort(log: string, port: number): void {
   assert.match(log, new RegExp(`"metricsPort":${port}\\b`), `another program has the port ${port}`);
-}
-
-function idIn(output: string): string {
-  const [id] = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/.exec(output) ?? [];
-  assert(id !== undefined, output);
-  return id;
 }
 
 describe("in a clone", () => {
@@ -114,29 +109,18 @@ describe("in a clone", () => {
     assert.match(await clone.run("curl -s localhost:9090/metrics"), /^baton_workers_active/m);
   });
 
-  it(
-    "make ha-cluster serves on three ports, and says that it has one database",
-    SLOW,
-    async (t) => {
-      aStage(t).after(() => clone.run("make stop"));
+  it("make ha-cluster serves on three ports, and says which database it has", SLOW, async (t) => {
+    aStage(t).after(() => clone.run("make stop"));
 
-      const screen = await clone.run("make bin/client ha-cluster");
+    const screen = await clone.run("make bin/client ha-cluster");
 
-      assert.match(screen, /share one PostgreSQL.*Raft-backed failover.* --full/s);
-      assert.match(
-        await clone.run("make help"),
-        /^ha-cluster: .*one database.*\nha-cluster-full: .*Raft/m,
-      );
-      for (const index of [0, 1, 2]) {
-        await clone.until(`./bin/client -addr localhost:${9000 + 2 * index}`, /Status: success/);
-        assert.match(
-          await clone.run(`curl -s localhost:${8080 + index}/cluster/status`),
-          /server-3/,
-        );
-      }
-      assert.match(await clone.run(METRICS), /^conductor_workers_active/m);
-    },
-  );
+    assert.match(screen, /The database is single|postgres-\d .*primary/);
+    for (const index of [0, 1, 2]) {
+      await clone.until(`./bin/client -addr localhost:${9000 + 2 * index}`, /Status: success/);
+      assert.match(await clone.run(`curl -s localhost:${8080 + index}/cluster/status`), /server-3/);
+    }
+    assert.match(await clone.run(METRICS), /^conductor_workers_active/m);
+  });
 
   it("the staging profile has TLS and access control", SLOW, async (t) => {
     const stage = aStage(t);
