@@ -1,5 +1,6 @@
 /** The keys `retry.*` of distributed-orchestrator, and `scheduler.job_timeout` of the Raft scheduler. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { before, describe, it } from "node:test";
 
 import { task } from "@baton/sdk";
@@ -21,10 +22,7 @@ const boom = task({
 const twice = task({ name: "twice", maxAttempts: 2, run: () => null });
 const hang = task({
   name: "hang",
-  run: (_input, { signal }) =>
-    new Promise((_resolve, reject) =>
-      signal.addEventListener("abort", () => reject(signal.reason)),
-    ),
+  run: (_input, { signal }) => once(signal, "abort").then(() => signal.throwIfAborted()),
 });
 const JSON_TYPE = "-H 'content-type: application/json'";
 const DEAD = { timeout: 120_000 };
@@ -73,7 +71,7 @@ describe("with retry.max_attempts", () => {
     const id = await new Promise<string>((resolve, reject) => {
       const request = { task: "echo", args: [] };
       caller.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, (error, job) =>
-        job === undefined ? reject(error) : resolve(job.jobId),
+        job === undefined ? reject(new Error(error?.message)) : resolve(job.jobId),
       );
     });
 

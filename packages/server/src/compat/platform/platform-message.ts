@@ -40,7 +40,7 @@ export function platformMessages(
     return {
       run: async () =>
         PROCESS_BUDGET.inTurn("brokers", messageBytesOf(message), async () =>
-          take((caller) => entrance.enterAs(caller, namespace), message, key),
+          take(async (caller) => entrance.enterAs(caller, namespace), message, key),
         ),
       asJob: () => asJob(message),
     };
