@@ -11,10 +11,12 @@ import type { AppError } from "./base/errors.ts";
 import { queueHandlers } from "./compat/conductor/events/queue-handlers.ts";
 import { handlerSource } from "./compat/conductor/kafka-events.ts";
 import { conductorTranslations } from "./compat/conductor/translations.ts";
+import { platformMessages } from "./compat/platform/platform-message.ts";
 import { startEventHandlers } from "./compat/start-events.ts";
 import type { Config } from "./config/config.ts";
 import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./engine/jobs/domain/new-job.ts";
 import { engineModule } from "./engine/module.ts";
+import { startInputCheckThread } from "./engine/submit/dispatch/input-check-threads.ts";
 import { homeModule } from "./homes/module.ts";
 import { notificationModule } from "./notifications/module.ts";
 import { outboxModule } from "./outbox/module.ts";
@@ -129,12 +131,16 @@ export async function startServer(options: StartOptions): Promise<RunningServer>
   let freeHttpPort: FreePort | undefined;
   try {
     const prepared = { ...options, shutdown, ...(await prepareProcess({ ...options, shutdown })) };
+    const inputThread = startInputCheckThread().catch((err: unknown) =>
+      logger.error({ err }, "the thread for slow input checks cannot start"),
+    );
     const network = options.sockets === undefined ? await importNetworkApis() : undefined;
     freeHttpPort = await network?.listenDuringStartup(options.config, prepared.tls);
     const plugins = await startServerPlugins(options.config, logger, () => ({
       db,
       handlers: handlerSource(engine.entrance),
       refused: engine.refusedMessages,
+      otherRequest: platformMessages(engine.entrance),
     }));
     shutdown.add("plugins", plugins.close);
 
@@ -161,6 +167,7 @@ export async function startServer(options: StartOptions): Promise<RunningServer>
 
     const firstKey = config.access?.makesFirstKey === true ? await makeFirstKey(db) : undefined;
 
+    await inputThread;
     const ports = await startApis(startup, {
       engine,
       database,
