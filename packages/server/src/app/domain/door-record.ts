@@ -6,6 +6,11 @@ export interface DoorRecordKey {
   readonly version: number;
 }
 
+/** A key whose version may be absent. */
+export type DoorRecordName = Omit<DoorRecordKey, "version"> & {
+  readonly version?: number | undefined;
+};
+
 /** What a client of a compatibility door keeps on the server. */
 export interface DoorRecord extends DoorRecordKey {
   readonly value: unknown;

@@ -1,17 +1,27 @@
 /** What compatibility APIs keep for their clients. */
 import { refuse } from "../../base/pages.ts";
-import { checkText } from "../../base/names.ts";
+import { checkText, type SpecProblem } from "../../base/names.ts";
 import { AppError } from "../../base/errors.ts";
 import { DOOR_RECORDS_MAX, NAME_CHARACTERS_MAX } from "../../base/limits.ts";
 import { isJsonObject } from "../../base/json/exact-json.ts";
 import { DEFINES, IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import type { Permission } from "../../base/scope.ts";
-import { withRetry } from "../../db/retry.ts";
+import type { Db } from "../../db/db.ts";
+import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import type { EngineContext } from "../../engine/context.ts";
-import type { DoorRecord, DoorRecordKey } from "../domain/door-record.ts";
-import { doorRecordDelete, doorRecordList, doorRecordPut } from "../store/door-record.ts";
+import { resourceLock } from "../../engine/jobs/store/namespace.ts";
+import type { DoorRecord, DoorRecordKey, DoorRecordName } from "../domain/door-record.ts";
+import {
+  doorRecordDelete,
+  doorRecordFind,
+  doorRecordList,
+  doorRecordPut,
+} from "../store/door-record.ts";
 
 type Named = Pick<DoorRecordKey, "kind" | "name">;
+
+/** The largest `integer` of PostgreSQL. */
+const VERSION_MAX = 2 ** 31 - 1;
 
 const CHANGES = {
   permission: "workflows:change",
@@ -29,7 +39,23 @@ export const RECORDS = {
     run: ({ db, namespaceId }: EngineContext, kind: DoorRecord["kind"]) =>
       withRetry(db, () => doorRecordList(db, namespaceId, kind)),
   }),
-  /** Creates or replaces. @throws AppError invalid_argument, resource_exhausted */
+  /** @param key without a version: the highest one */
+  recordGet: operation({
+    ...IN_NAMESPACE,
+    permission: "workflows:read",
+    object: CHANGES.object,
+    payloads: "none",
+    run: async ({ db, namespaceId }: EngineContext, key: DoorRecordName) =>
+      nameProblem(key.name) === undefined
+        ? withRetry(db, () => doorRecordFind(db, namespaceId, key))
+        : undefined,
+  }),
+  /**
+   * Creates or replaces.
+   *
+   * @param options with `keepsVersions` it replaces nothing: if the version exists, the record gets the one after the highest
+   * @throws AppError invalid_argument, resource_exhausted
+   */
   recordPut: operation({
     ...CHANGES,
     ...DEFINES,
@@ -37,15 +63,27 @@ export const RECORDS = {
     run: async (
       { db, namespaceId, caller }: EngineContext,
       record: DoorRecordKey & Pick<DoorRecord, "value">,
+      { keepsVersions = false }: { readonly keepsVersions?: boolean } = {},
     ): Promise<DoorRecord> => {
       const { name, kind } = record;
-      refuse(
-        name === ""
-          ? { field: "name", message: "name must not be empty" }
-          : checkText("name", name, NAME_CHARACTERS_MAX),
-      );
-      const written = await withRetry(db, () =>
-        doorRecordPut(db, namespaceId, record, caller.name, DOOR_RECORDS_MAX),
+      refuse(nameProblem(name));
+      // After a lost commit, a retry would add the same record as yet another version.
+      const retry = keepsVersions ? withConflictRetry : withRetry;
+      const written = await retry(db, () =>
+        db.transaction(async (tx) => {
+          // Otherwise two calls could choose the same free version, and the second would replace the first.
+          await resourceLock(tx, namespaceId, "record", `${kind} ${name}`);
+          const version = keepsVersions
+            ? await freeVersion(tx, namespaceId, record)
+            : record.version;
+          return doorRecordPut(
+            tx,
+            namespaceId,
+            { ...record, version },
+            caller.name,
+            DOOR_RECORDS_MAX,
+          );
+        }),
       );
       if (written !== undefined) return written;
       const message = `Cannot create the ${kind} ${JSON.stringify(name)}: the limit is ${DOOR_RECORDS_MAX} in a namespace.`;
@@ -58,13 +96,25 @@ export const RECORDS = {
     ...IN_NAMESPACE,
     alsoNeeds: (_context, key) => needsOf(key),
     auditResult: (wasThere) => (wasThere ? "ok" : "failed"),
-    run: (
-      { db, namespaceId }: EngineContext,
-      key: Omit<DoorRecordKey, "version"> & { readonly version?: number | undefined },
-    ) =>
+    run: ({ db, namespaceId }: EngineContext, key: DoorRecordName) =>
       withRetry(db, async (isRepeat) => (await doorRecordDelete(db, namespaceId, key)) || isRepeat),
   }),
 };
+
+function nameProblem(name: string): SpecProblem | undefined {
+  if (name === "") return { field: "name", message: "name must not be empty" };
+  return checkText("name", name, NAME_CHARACTERS_MAX);
+}
+
+/** The version of a key if no record has it, else the one after the highest. @throws AppError invalid_argument */
+async function freeVersion(tx: Db, namespaceId: number, key: DoorRecordKey): Promise<number> {
+  if ((await doorRecordFind(tx, namespaceId, key)) === undefined) return key.version;
+  const { kind, name } = key;
+  const { version } = (await doorRecordFind(tx, namespaceId, { kind, name })) ?? key;
+  if (version < VERSION_MAX) return version + 1;
+  const message = `Cannot add a version to the ${kind} ${JSON.stringify(name)}: it has the highest possible one, ${VERSION_MAX}.`;
+  throw new AppError("invalid_argument", message);
+}
 
 /**
  * An event handler is a subscription, whose actions the server carries out with all permissions. So its author needs the permissions for

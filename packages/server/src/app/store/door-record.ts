@@ -1,7 +1,7 @@
 /** Statements about what clients of compatibility doors keep. */
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
-import type { DoorRecord, DoorRecordKey } from "../domain/door-record.ts";
+import type { DoorRecord, DoorRecordKey, DoorRecordName } from "../domain/door-record.ts";
 
 const columns = sql`kind, name, version, value, created_at as "createdAt", updated_at as "updatedAt",
            created_by as "createdBy", updated_by as "updatedBy"`;
@@ -17,6 +17,22 @@ export function doorRecordList(
       from baton.door_record
      where namespace_id = ${namespaceId} and kind = ${kind}
      order by name, version`);
+}
+
+/** Without a version, the highest one. */
+export async function doorRecordFind(
+  db: Db,
+  namespaceId: number,
+  { kind, name, version }: DoorRecordName,
+): Promise<DoorRecord | undefined> {
+  const rows = await db.query<DoorRecord>(sql`
+    select ${columns}
+      from baton.door_record
+     where namespace_id = ${namespaceId} and kind = ${kind} and name = ${name}
+       and (${version ?? null}::integer is null or version = ${version ?? null})
+     order by version desc
+     limit 1`);
+  return rows[0];
 }
 
 /**
@@ -47,11 +63,7 @@ export async function doorRecordPut(
 export async function doorRecordDelete(
   db: Db,
   namespaceId: number,
-  {
-    kind,
-    name,
-    version,
-  }: Omit<DoorRecordKey, "version"> & { readonly version?: number | undefined },
+  { kind, name, version }: DoorRecordName,
 ): Promise<boolean> {
   const rows = await db.query(sql`
     delete from baton.door_record

@@ -103,6 +103,14 @@ export const SETTING_CASES = {
   recordList: {
     shows: [{ ...rest("GET /api/schema"), sign: () => "their-schema" }],
   },
+  recordGet: {
+    shows: [
+      {
+        ...rest("GET /api/schema/{name}", { param: () => "their-schema" }),
+        sign: () => "createTime",
+      },
+    ],
+  },
   recordPut: {
     changes: [rest("POST /api/schema", { body: { name: "their-schema", data: {} } })],
   },

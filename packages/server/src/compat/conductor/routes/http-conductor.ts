@@ -35,6 +35,7 @@ import { removalRoutes } from "./removal.ts";
 import { scheduledWorkflowRoutes } from "./scheduled-workflows.ts";
 import { schedulerRoutes } from "./scheduler.ts";
 import { searchRoutes } from "./search.ts";
+import { schemaRoutes } from "./schema-registry.ts";
 import { settingRoutes } from "./settings.ts";
 import { signalRoutes } from "./signals.ts";
 import { taskSearchRoutes } from "./task-search.ts";
@@ -124,6 +125,7 @@ export function conductorDoor(app: HttpApp, options: ConductorDoorOptions): void
     scheduledWorkflowRoutes(scope, entrance);
     eventRoutes(scope);
     settingRoutes(scope);
+    schemaRoutes(scope);
     removalRoutes(scope);
     signalRoutes(scope, longRequests);
     taskRoutes(scope, { longRequests, workers });

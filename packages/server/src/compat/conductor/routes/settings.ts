@@ -1,20 +1,16 @@
-/** Secrets, environment variables, schemas and tags. */
+/** Secrets, environment variables and tags. */
 import { z } from "zod";
 
 import type { HttpApp } from "../../../api/http/app.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
-import { Named, NamedVersion, option } from "../domain/json-schemas.ts";
+import { Named } from "../domain/json-schemas.ts";
 import { read } from "./conductor-error.ts";
 
 const TAGS_MAX = 100;
 const Tag = z.looseObject({ key: z.string(), value: z.string() });
 type Tag = z.infer<typeof Tag>;
 const Tags = z.union([Tag.transform((tag) => [tag]), z.array(Tag).max(TAGS_MAX)]);
-const Schema = z.looseObject({
-  name: z.string().min(1),
-  version: option(z.int32().min(1)).default(1),
-});
 
 /** What can have tags, by its path. */
 const TAGGED = [
@@ -29,7 +25,6 @@ const TAGGED = [
 export function settingRoutes(app: HttpApp): void {
   secretRoutes(app);
   environmentRoutes(app);
-  schemaRoutes(app);
   tagRoutes(app);
 }
 
@@ -79,45 +74,6 @@ function environmentRoutes(app: HttpApp): void {
     const { name } = read(Named, params);
     if (!(await operations.recordDelete({ kind, name }))) {
       throw notFound("Environment variable", name);
-    }
-    return reply.send();
-  });
-}
-
-function schemaRoutes(app: HttpApp): void {
-  const kind = "schema";
-  const versions = async (operations: Operations, name: string) =>
-    (await operations.recordList(kind)).filter((record) => record.name === name);
-  app.get("/schema", async ({ operations }) =>
-    (await operations.recordList(kind)).map(({ value }) => value),
-  );
-  app.post("/schema", async ({ operations, body }, reply) => {
-    for (const value of read(z.union([Schema.transform((one) => [one]), z.array(Schema)]), body)) {
-      await operations.recordPut({ kind, name: value.name, version: value.version, value });
-    }
-    return reply.send();
-  });
-  app.get("/schema/:name", async ({ operations, params }) => {
-    const { name } = read(Named, params);
-    const latest = (await versions(operations, name)).at(-1);
-    if (latest === undefined) throw notFound("Schema", name);
-    return latest.value;
-  });
-  app.get("/schema/:name/:version", async ({ operations, params }) => {
-    const { name, version } = read(NamedVersion, params);
-    const found = (await versions(operations, name)).find((one) => one.version === version);
-    if (found === undefined) throw notFound("Schema", `${name} ${version}`);
-    return found.value;
-  });
-  app.delete("/schema/:name", async ({ operations, params }, reply) => {
-    const { name } = read(Named, params);
-    if (!(await operations.recordDelete({ kind, name }))) throw notFound("Schema", name);
-    return reply.send();
-  });
-  app.delete("/schema/:name/:version", async ({ operations, params }, reply) => {
-    const key = read(NamedVersion, params);
-    if (!(await operations.recordDelete({ kind, ...key }))) {
-      throw notFound("Schema", `${key.name} ${key.version}`);
     }
     return reply.send();
   });

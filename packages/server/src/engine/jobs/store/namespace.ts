@@ -54,7 +54,7 @@ export async function namespaceLock(tx: Db, namespaceId: number): Promise<void> 
 export async function resourceLock(
   tx: Db,
   namespaceId: number,
-  kind: "calendar" | "limit" | "secret",
+  kind: "calendar" | "limit" | "record" | "secret",
   name: string,
 ): Promise<void> {
   await tx.query(
