@@ -6,7 +6,7 @@ import { openPrivateDoor } from "./api/grpc/workers/private-door.ts";
 import type { FreePort } from "./api/http/startup-listener.ts";
 import { appModule } from "./app/module.ts";
 import { startApp, type App } from "./app/start-app.ts";
-import { doorRecordList } from "./app/store/door-record.ts";
+import { doorRecordFind, doorRecordList } from "./app/store/door-record.ts";
 import type { AppError } from "./base/errors.ts";
 import { queueHandlers } from "./compat/conductor/events/queue-handlers.ts";
 import { handlerSource } from "./compat/conductor/kafka-events.ts";
@@ -85,6 +85,8 @@ export async function startModules(options: ModuleOptions): Promise<App> {
     ...options,
     translations: conductorTranslations(options.config, process.env),
     readEnvironment: (db, namespaceId) => doorRecordList(db, namespaceId, "environment"),
+    readSchema: (db, namespaceId, key) =>
+      doorRecordFind(db, namespaceId, { kind: "schema", ...key }),
   });
   const webhooks = await webhookModule(engine, {
     ...options,

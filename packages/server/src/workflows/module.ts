@@ -47,7 +47,11 @@ import { Journals } from "./interpreters/transactions/journals.ts";
 import { Programs } from "./definitions/transactions/programs.ts";
 import { ValueCache } from "./runs/transactions/read-values.ts";
 import { runOwner } from "./run-owner.ts";
-import type { ReadEnvironment, RunDependencies } from "./runs/transactions/run-dependencies.ts";
+import type {
+  ReadEnvironment,
+  ReadSchema,
+  RunDependencies,
+} from "./runs/transactions/run-dependencies.ts";
 import { withScheduledRuns } from "./starts/transactions/start-scheduled-runs.ts";
 import { runApart } from "../engine/background/dispatch/run-apart.ts";
 import { keyDeadlockSteps } from "./decisions/transactions/end-key-deadlocks.ts";
@@ -89,6 +93,7 @@ export interface WorkflowOptions {
   readonly translations?: Translations | undefined;
   /** @default none */
   readonly readEnvironment?: ReadEnvironment | undefined;
+  readonly readSchema?: ReadSchema | undefined;
 }
 
 export interface Workflows extends Module {
@@ -102,7 +107,12 @@ export interface Workflows extends Module {
 export async function workflowModule(
   { core, dispatch: { announce, insertJobs }, dependencies: engine }: Engine,
   { credentialEnd, permissionsNow }: Pick<WorkflowDependencies, "credentialEnd" | "permissionsNow">,
-  { publicUrl, translations = NO_TRANSLATIONS, readEnvironment = async () => [] }: WorkflowOptions,
+  {
+    publicUrl,
+    translations = NO_TRANSLATIONS,
+    readEnvironment = async () => [],
+    readSchema = async () => undefined,
+  }: WorkflowOptions,
 ): Promise<Workflows> {
   const { db, owners, payloadBytesMax, idempotencyMs, lease } = core;
   const key = await atStart(core, () => linkKey(db));
@@ -131,6 +141,8 @@ export async function workflowModule(
     mapInput: async (on, { kind, from }, template) =>
       engine.manifests.handlers[kind]?.fill?.(on, template, from, false),
     readEnvironment,
+    readSchema,
+    checkValue: runInputs.verdict.bind(runInputs),
     checkInputs: runInputs.checkRuns.bind(runInputs),
     links: new ApprovalLinks(key, () => publicUrl ?? `${lease.httpAddress ?? ""}/`),
   };

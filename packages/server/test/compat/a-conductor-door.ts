@@ -8,6 +8,7 @@ import { COMPATIBILITY_APIS } from "../../src/compat/apis.ts";
 import { parseTaskId } from "../../src/compat/conductor/domain/task-id.ts";
 import { EventWorker } from "../../src/compat/conductor/event-worker.ts";
 import type { Database } from "../../src/db/db.ts";
+import { sql } from "../../src/db/sql.ts";
 import { anEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { runEnd } from "../workflows/run-end.ts";
@@ -31,6 +32,7 @@ export interface PolledTask {
 export interface Execution {
   readonly status: string;
   readonly output: unknown;
+  readonly reasonForIncompletion?: string;
   readonly tasks: readonly (PolledTask & {
     readonly status: string;
     readonly outputData: object;
@@ -152,4 +154,10 @@ export function aDynamicFork(tasks: readonly object[]): readonly object[] {
     inputParameters: { tasks, inputs: {} },
   });
   return [fork, aTask("join", { type: "JOIN" })];
+}
+
+/** Gives a running execution the stored state that release 0.6 would have written. */
+export async function asBegunBefore07({ db }: ConductorDoor, id: string): Promise<void> {
+  await db.query(sql`
+    update baton.run set state = (state::jsonb #- '{journal,memo,rules}')::json where id = ${id}`);
 }

@@ -22,6 +22,8 @@ export const NO_PARTS: RunDependencies = {
   hasOtherVersions: () => false,
   ensureLane: () => Promise.resolve({ id: 0 }),
   readEnvironment: () => Promise.resolve([]),
+  readSchema: () => Promise.resolve(undefined),
+  checkValue: () => Promise.resolve({ kind: "fits" }),
   ...CONDUCTOR_TRANSLATIONS,
   mapInput: () => Promise.resolve(undefined),
   checkInputs: () => Promise.resolve([]),

@@ -33,6 +33,21 @@ function unchecked<Value>(schema: z.ZodType<Value>): z.ZodOptional<z.ZodType<Val
   return schema.optional().catch(undefined).optional();
 }
 
+/** A schema, or the name of one in the registry. */
+export const SchemaRef = z.looseObject({
+  name: text,
+  version: whole(
+    z
+      .int()
+      .min(0)
+      .transform((version) => Math.min(version, 2 ** 31 - 1)),
+  ),
+  type: text,
+  data: object,
+  externalRef: unchecked(text),
+});
+export type SchemaRef = z.infer<typeof SchemaRef>;
+
 export const ConductorTaskDef = z.looseObject({
   name: Name,
   description: text,
@@ -52,6 +67,9 @@ export const ConductorTaskDef = z.looseObject({
   rateLimitPerFrequency: amount,
   rateLimitFrequencyInSeconds: amount,
   taskStatusListenerEnabled: unchecked(flag),
+  inputSchema: unchecked(SchemaRef.nullish()),
+  outputSchema: unchecked(SchemaRef.nullish()),
+  enforceSchema: unchecked(flag),
 });
 export type ConductorTaskDef = z.infer<typeof ConductorTaskDef>;
 
@@ -164,15 +182,6 @@ export const ConductorTask: z.ZodType<ConductorTask> = z.lazy(() =>
 
 const Branch = z.preprocess((tasks) => tasks ?? [], z.array(ConductorTask));
 
-/** A schema, or the name of one that is kept. */
-export const SchemaRef = z.looseObject({
-  name: text,
-  version: count,
-  type: text,
-  data: object,
-});
-export type SchemaRef = z.infer<typeof SchemaRef>;
-
 export const ConductorWorkflow = z.looseObject({
   name: Name,
   description: text,
@@ -188,6 +197,7 @@ export const ConductorWorkflow = z.looseObject({
   timeoutPolicy: z.enum(["TIME_OUT_WF", "ALERT_ONLY"]).nullish(),
   timeoutSeconds: amount,
   inputSchema: SchemaRef.nullish(),
+  outputSchema: unchecked(SchemaRef.nullish()),
   enforceSchema: flag,
   workflowStatusListenerEnabled: unchecked(flag),
 });

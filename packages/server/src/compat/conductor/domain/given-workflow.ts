@@ -1,5 +1,6 @@
 /** Workflows of Conductor that come as data while another one runs: for a SUB_WORKFLOW, or as a branch of a dynamic fork. */
 import { allTasks, ConductorWorkflow, mapTasks, type ConductorTask } from "./definition.ts";
+import { withEnforcement } from "./enforced-schema.ts";
 import { knownDefinition } from "./known-definition.ts";
 import { outlineWorkflow, type OutlinedWorkflow } from "./outline.ts";
 import { memberOf } from "./references.ts";
@@ -15,7 +16,7 @@ export function translateGiven(value: unknown): OutlinedWorkflow {
     return { kind: "problems", problems: [{ field, message: `${field}: ${issue?.message}` }] };
   }
   const { length } = allTasks(data.tasks);
-  if (length <= TASKS_MAX) return outlineWorkflow(data, value);
+  if (length <= TASKS_MAX) return outlineWorkflow(data, withEnforcement(value));
   const message = `An inline workflow has at most ${TASKS_MAX} tasks, got ${length}. Register it.`;
   return { kind: "problems", problems: [{ field: "workflowDefinition.tasks", message }] };
 }

@@ -8,6 +8,7 @@ import { finish } from "./finish.ts";
 import { Failure, NATIVE, type EndStatus, type Execution } from "./execution.ts";
 import { isIterationDue, runJoin, runOperator, TERMINATIONS } from "./operators.ts";
 import { Schedule } from "./schedule.ts";
+import { refuseOutputs } from "./schemas.ts";
 import { isEvaluating } from "./scripts.ts";
 import { hasEnded, hasFailed, isOperator, isScript, orderOf, type Task } from "./task.ts";
 import { checkTimeouts, endWaits } from "./timeouts.ts";
@@ -28,6 +29,7 @@ export async function advance(execution: Execution): Promise<void> {
     const isHeld = isPaused || (await isWaitingForScripts(execution));
     const hasChanged = !isHeld && (await round(execution));
     if (memo.status !== undefined) return;
+    await refuseOutputs(execution);
     if (
       !hasChanged &&
       !(await startOthers(execution, isPaused || !(await isWaitingForScripts(execution))))
@@ -118,7 +120,9 @@ async function startOthers(execution: Execution, isJoining: boolean): Promise<bo
   for (const task of open) {
     if (isUnstarted(task)) hasEnds = (await startWork(execution, task)) || hasEnds;
   }
-  if (endWaits(execution) || hasEnds) return true;
+  hasEnds = endWaits(execution) || hasEnds;
+  await refuseOutputs(execution);
+  if (hasEnds) return true;
   for (const task of isJoining ? open : []) {
     if (task.type === "JOIN" && !hasEnded(task) && (await runJoin(execution, task))) return true;
   }

@@ -157,6 +157,7 @@ export async function startExecution(
     ...(domains.length > 0 && { taskToDomain }),
     parentTaskId: parent && execution.idOf(parent),
     isParentLegacy: parent && execution.memo.isLegacy,
+    parentRules: parent && execution.memo.rules,
     seal: sealOf(execution),
     hasNoSecrets: definition ? execution.given.hasNoSecrets : undefined,
     test:

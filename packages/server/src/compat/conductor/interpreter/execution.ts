@@ -33,6 +33,12 @@ export interface InterpreterOptions {
 
 export type EndStatus = "COMPLETED" | "FAILED" | "TIMED_OUT" | "TERMINATED";
 
+/**
+ * The version of the rules by which executions run. An execution keeps its version, so that an upgrade does not change its course. Since
+ * version 1, the interpreter enforces schemas, and a JOIN waits for the case of a switch.
+ */
+export const RULES = 1;
+
 /** What an execution keeps besides its tasks. */
 export interface Memo {
   /** The number of the latest task. Numbers are never used twice. */
@@ -46,6 +52,8 @@ export interface Memo {
   isBegun?: boolean | undefined;
   /** A child or branch of an execution from schema 0075. It evaluates paths, scripts and requests by the rules of that release. */
   isLegacy?: true | undefined;
+  /** The `RULES` with which it has begun. Absent if release 0.6 or an earlier one has begun it or its parent. */
+  rules?: number | undefined;
   status?: EndStatus | undefined;
   reason?: string | undefined;
   failedReferences?: readonly string[] | undefined;
@@ -93,6 +101,7 @@ export interface Given {
   readonly event?: string | undefined;
   readonly parentTaskId?: string | undefined;
   readonly isParentLegacy?: true | undefined;
+  readonly parentRules?: number | undefined;
   readonly seal?: string | undefined;
   /** Its definition stems from a caller who may not read secrets. */
   readonly hasNoSecrets?: true | undefined;
@@ -126,6 +135,8 @@ export class Execution {
   readonly given: Given;
   /** The tasks that have changed, each with its status before the decision. */
   readonly changed = new Map<Task, Status | undefined>();
+  /** The tasks that have completed, until `refuseOutputs` has checked them. */
+  readonly completed: Task[] = [];
 
   /** The execution's output. It is set only if the execution has ended in this decision. */
   output: Payload | undefined;
@@ -197,6 +208,7 @@ export class Execution {
   /** Ends a task. @param end an absent output stays as it is */
   end(task: Task, { status, reason, output }: TaskEnd): void {
     this.change(task, { status, reason, checkMs: undefined }, output && { output });
+    if (status === "COMPLETED") this.completed.push(task);
   }
 
   /** Ends a task whose job or child run may still be at work. */
@@ -231,6 +243,12 @@ export class Execution {
     if (type !== "SIMPLE") return none;
     // Without `retryCount`, Conductor's default applies.
     return fork === undefined ? { name: none.name } : { name: none.name, retryCount: 0 };
+  }
+
+  /** The definition whose schemas apply to a task. A DYNAMIC task without one has that of the task which it has chosen. */
+  async schemasOf(task: Task): Promise<ConductorTaskDef | undefined> {
+    const { name, taskDefinition } = (await this.tasks.definitionAt(task.path)) ?? {};
+    return taskDefinition ?? (await this.#registered(name ?? "")) ?? this.#registered(task.name);
   }
 
   /** Whether another attempt of a task that has failed could repeat an effect that must happen at most once. */

@@ -8,6 +8,7 @@ import { startExecution } from "./children.ts";
 import { Failure, type EndStatus, type Execution } from "./execution.ts";
 import { announce, showNow } from "./listeners.ts";
 import { asPayload, resolve } from "./resolve.ts";
+import { schemaProblem } from "./schemas.ts";
 import { cancelScripts } from "./scripts.ts";
 import { EARLIER_OUTPUT } from "./show.ts";
 import type { Payload } from "./task-list.ts";
@@ -35,9 +36,14 @@ export async function finish(
   if (status !== "COMPLETED") memo.status = status;
   await keepProgress(execution);
   const made = await outputOf(execution);
-  const isBroken = typeof made === "string" && status === "COMPLETED";
-  if (isBroken)
-    return finish(execution, { status: "FAILED", reason: made, failure: { task: undefined } });
+  if (status === "COMPLETED") {
+    const problem =
+      typeof made === "string"
+        ? made
+        : await schemaProblem(execution, tasks.workflow, "output", () => made);
+    if (problem !== undefined)
+      return finish(execution, { status: "FAILED", reason: problem, failure: { task: undefined } });
+  }
   execution.output = typeof made === "string" ? {} : made;
   memo.status = status;
   memo.endMs = host.nowMs;

@@ -16,12 +16,14 @@ import { asObject } from "../domain/system-output.ts";
 import { advance } from "./advance.ts";
 import { pinVersions } from "./children.ts";
 import { carryOut, endFromOutside, isCommand } from "./commands.ts";
-import { Execution, Failure, readMemo, type InterpreterOptions } from "./execution.ts";
+import { Execution, Failure, readMemo, RULES, type InterpreterOptions } from "./execution.ts";
 import { finish, runEndOf } from "./finish.ts";
 import { announce, announceTasks } from "./listeners.ts";
 import { childReopened, rerun, restart, retry } from "./repairs.ts";
 import { asPayload, resolve } from "./resolve.ts";
+import { refuseOutputs, schemaProblem } from "./schemas.ts";
 import { skip } from "./skips.ts";
+import { keyOf } from "./task-list.ts";
 import { hasEnded, hasFailed, isNamed, SIGNALLED } from "./task.ts";
 import { setAlarm } from "./timeouts.ts";
 import { workEnded } from "./work.ts";
@@ -44,9 +46,13 @@ export async function decide(
       ...events.filter(({ kind }) => kind === "ended"),
       ...events.filter(({ kind }) => kind !== "ended"),
     ];
-    for (const happening of ordered) await take(execution, happening);
+    for (const happening of ordered) {
+      await take(execution, happening);
+      await refuseOutputs(execution);
+    }
     if (isStarted && memo.status === undefined) {
       await notePause(execution);
+      await checkInput(execution);
       await advance(execution);
     }
   } catch (error) {
@@ -68,7 +74,10 @@ async function begin(execution: Execution): Promise<void> {
   // A definition that was registered after the upgrade has the present rules.
   const isOld = host.run.version === undefined || !isOutline(host.program);
   if (isOld && (given.isParentLegacy ?? (await host.hasTranslatedParent()))) memo.isLegacy = true;
-  else await pinVersions(execution);
+  else {
+    memo.rules = given.parentTaskId === undefined ? RULES : given.parentRules;
+    await pinVersions(execution);
+  }
   const defaults = Object.entries(memo.isLegacy ? {} : (tasks.workflow.inputTemplate ?? {}));
   const input = defaults.length === 0 ? {} : asPayload(await execution.input());
   const lacking = defaults.filter(([name]) => !Object.hasOwn(input, name));
@@ -79,6 +88,20 @@ async function begin(execution: Execution): Promise<void> {
     });
   }
   await announce(execution, "STARTED");
+}
+
+/**
+ * The engine refuses a start whose input does not fit the program's schema. But the program lacks a schema that is in the registry, and
+ * that of an inline sub-workflow. Those are checked before the first task, also after a restart or a retry.
+ *
+ * @throws Failure
+ */
+async function checkInput(execution: Execution): Promise<void> {
+  const { host, memo, tasks } = execution;
+  const isAtStart = memo.due.some((path) => keyOf(path) === keyOf([0]));
+  if (!isAtStart || host.program.inputSchema !== undefined) return;
+  const problem = await schemaProblem(execution, tasks.workflow, "input", () => execution.input());
+  if (problem !== undefined) throw new Failure(problem);
 }
 
 async function notePause(execution: Execution): Promise<void> {
@@ -113,7 +136,10 @@ async function take(execution: Execution, happening: RunEvent): Promise<void> {
         failure: { task: undefined },
       });
     case "restarted":
-      if (happening.isLatest === true) await pinVersions(execution);
+      if (happening.isLatest === true) {
+        memo.rules = RULES;
+        await pinVersions(execution);
+      }
       return restart(execution, "RESTARTED");
     case "repeated":
       return restart(execution, "RESTARTED");

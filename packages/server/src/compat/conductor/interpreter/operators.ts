@@ -5,6 +5,7 @@ import { allTasks, type ConductorTask } from "../domain/definition.ts";
 import type { Execution } from "./execution.ts";
 import { asPayload, resolve } from "./resolve.ts";
 import { Schedule } from "./schedule.ts";
+import { refuseInput } from "./schemas.ts";
 import { evaluate } from "./scripts.ts";
 import { keyOf, type Payload } from "./task-list.ts";
 import { beside, hasEnded, hasFailed, isFork, isInside, orderOf, type Task } from "./task.ts";
@@ -19,6 +20,7 @@ export async function runOperator(execution: Execution, task: Task): Promise<boo
     case "EXCLUSIVE_JOIN":
       return runExclusiveJoin(execution, task);
     case "SET_VARIABLE":
+      if (await refuseInput(execution, task)) return true;
       setVariables(execution, task, await execution.tasks.input(task));
       return true;
     case "TERMINATE": {

@@ -19,6 +19,7 @@ import { attemptsOf, limitedMs, responseSecondsOf } from "../domain/task-definit
 import { waitEnd } from "../domain/wait-time.ts";
 import { childEnded, startSubWorkflow, startWorkflow } from "./children.ts";
 import { NATIVE, type Execution, type TaskEnd } from "./execution.ts";
+import { refuseInput } from "./schemas.ts";
 import { scriptEnded, startSystemJob } from "./scripts.ts";
 import { jobInput } from "./secrets.ts";
 import { shownType } from "./show-task.ts";
@@ -45,6 +46,7 @@ export async function startWork(execution: Execution, task: Task): Promise<boole
     return false;
   }
   execution.change(task, { hasWork: true });
+  if (await refuseInput(execution, task)) return true;
   if (mock(execution, task)) return hasEnded(task);
   const definition = await execution.definitionOf(task);
   const delayMs = isDelayed ? (task.notBeforeMs ?? 0) - host.nowMs : undefined;

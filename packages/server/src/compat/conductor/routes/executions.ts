@@ -9,10 +9,12 @@ import { isUuid } from "../../../base/job-id.ts";
 import { checkName } from "../../../base/names.ts";
 import type { RunOptions } from "../../../engine/jobs/domain/job-target.ts";
 import { DEFAULT_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
+import type { WorkflowDefinition } from "../../../workflows/definitions/domain/definition.ts";
 import type { RunRequest, RunTarget } from "../../../workflows/runs/domain/run-request.ts";
 import type { RunSummary, RunView } from "../../../workflows/runs/domain/run-view.ts";
 import { ConductorWorkflow } from "../domain/definition.ts";
 import { queueOf } from "../domain/domains.ts";
+import { enforcedSchema } from "../domain/enforced-schema.ts";
 import { outputOf, workflowStatus } from "../domain/execution.ts";
 import { Domains, flag, Id, Named, option, Payload, Reason } from "../domain/json-schemas.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
@@ -139,10 +141,11 @@ export async function startExecution(
 ): Promise<string> {
   const { correlationId, idempotencyKey, idempotencyStrategy } = request;
   const { given, jobDefaults } = await routingOf(operations, request);
-  const { target, inputTemplate } = await targetOf(operations, request);
+  const { target, definition } = await targetOf(operations, request);
   const { runId, isDuplicate } = await operations.runStart({
     ...target,
-    input: JSON.stringify({ ...inputTemplate, ...request.input }),
+    input: JSON.stringify({ ...templateOf(definition.origin), ...request.input }),
+    inputSchema: definition.inputSchema ?? (await namedInputSchema(operations, definition)),
     ...(typeof correlationId === "string" && { correlationId }),
     depth: request.depth,
     given: { ...given, test: request.test, event: request.event },
@@ -210,7 +213,20 @@ async function readStatus(
 
 interface Target {
   readonly target: RunTarget;
-  readonly inputTemplate: Readonly<Record<string, unknown>>;
+  readonly definition: WorkflowDefinition;
+}
+
+/** The schema that a workflow names for its input, as the registry has it now. @throws AppError invalid_input if it cannot be checked */
+async function namedInputSchema(
+  operations: Operations,
+  { origin }: WorkflowDefinition,
+): Promise<object | undefined> {
+  const workflow = knownDefinition(origin)?.workflow ?? {};
+  const schema = await enforcedSchema(workflow, "input", (name, version) =>
+    operations.recordGet({ kind: "schema", name, version }),
+  );
+  if (schema?.kind === "problem") throw new AppError("invalid_input", schema.problem);
+  return schema?.data;
 }
 
 /** @throws AppError workflow_not_found, invalid_argument */
@@ -229,14 +245,14 @@ async function targetOf(operations: Operations, request: StartRequest): Promise<
   const { workflowDef } = request;
   if (workflowDef !== undefined && workflowDef !== null) {
     const definition = await translated(operations, workflowDef);
-    return { target: { definition }, inputTemplate: templateOf(workflowDef) };
+    return { target: { definition }, definition };
   }
   if (typeof request.name !== "string") {
     throw invalid([{ field: "name", message: "name must be that of a workflow, got none" }]);
   }
   const wanted = (request.version ?? 0) > 0 ? Number(request.version) : undefined;
   const { name, version, definition } = await operations.workflowGet(request.name, wanted);
-  return { target: { workflow: name, version }, inputTemplate: templateOf(definition.origin) };
+  return { target: { workflow: name, version }, definition };
 }
 
 /** What the definition gives for input that is missing; nothing when there is no such workflow. */

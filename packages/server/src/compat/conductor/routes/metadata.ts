@@ -16,13 +16,8 @@ import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts"
 import type { WorkflowDefinition } from "../../../workflows/definitions/domain/definition.ts";
 import type { WorkflowView } from "../../../workflows/runs/domain/run-view.ts";
 import type { Templates } from "../domain/check-definition.ts";
-import {
-  allTasks,
-  ConductorTaskDef,
-  ConductorWorkflow,
-  SchemaRef,
-  typeOf,
-} from "../domain/definition.ts";
+import { allTasks, ConductorTaskDef, ConductorWorkflow, typeOf } from "../domain/definition.ts";
+import { ownInputSchema, withEnforcement } from "../domain/enforced-schema.ts";
 import { looseFlag, Named, NamedVersion } from "../domain/json-schemas.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import { outlineWorkflow } from "../domain/outline.ts";
@@ -162,7 +157,11 @@ function problemsOf(
 
 /** The workflow that a definition of Conductor is here. @throws AppError invalid_argument */
 function translate(body: unknown, known: Tasks | undefined): WorkflowDefinition {
-  const result = outlineWorkflow(read(ConductorWorkflow, body), body, known && templatesOf(known));
+  const result = outlineWorkflow(
+    read(ConductorWorkflow, body),
+    withEnforcement(body),
+    known && templatesOf(known),
+  );
   if (result.kind === "problems") throw invalid(result.problems);
   return { ...result.definition, ...descriptionOf(result.definition.description) };
 }
@@ -184,21 +183,8 @@ export async function translated(
     if (name !== "" && !knownNames.has(name))
       await operations.taskPut({ name, ...WITHOUT_DEFINITION }, { isNewOnly: true });
   }
-  const { enforceSchema, inputSchema } = read(ConductorWorkflow, body);
-  if (enforceSchema !== true || !inputSchema) return definition;
-  const schema = await schemaOf(operations, inputSchema);
-  return { ...definition, ...(schema && { inputSchema: schema }) };
-}
-
-/** The JSON Schema that a definition has or names. Conductor takes a name that it does not know. */
-async function schemaOf(
-  operations: Operations,
-  { data, name, version }: SchemaRef,
-): Promise<object | undefined> {
-  if (data) return data;
-  const kept = (await operations.recordList("schema")).filter((record) => record.name === name);
-  const found = version ? kept.find((record) => record.version === version) : kept.at(-1);
-  return SchemaRef.safeParse(found?.value).data?.data ?? undefined;
+  const inputSchema = ownInputSchema(read(ConductorWorkflow, definition.origin));
+  return { ...definition, ...(inputSchema && { inputSchema }) };
 }
 
 export function bulkResponse(

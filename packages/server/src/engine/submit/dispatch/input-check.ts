@@ -95,6 +95,11 @@ export class InputCheck {
     return verdicts.flatMap(([given, { kind }]) => (kind === "unfit" ? [given] : []));
   }
 
+  /** For a caller that words its own refusal. @throws AppError resource_exhausted */
+  async verdict(namespaceId: number, given: SchemaInput): Promise<Verdict> {
+    return (await this.#check(namespaceId, [given]))[0]?.[1] ?? { kind: "call_slow" };
+  }
+
   /** Whether an input certainly fits. @param schema undefined: any input does */
   async accepts(namespaceId: number, schema: string | undefined, input: string): Promise<boolean> {
     return (await this.accepted(namespaceId, schema, [{ input }])).length > 0;

@@ -8,6 +8,7 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import { partAt, withDefaults } from "../../../base/json/schema-defaults.ts";
 import { faultPath, faultText, mainFault, takeFaults } from "../../../base/json/schema-fault.ts";
 import { secretNames } from "../../../base/secret-text.ts";
+import type { Verdict } from "../../jobs/domain/verdict.ts";
 
 /** A longer schema is not used. Compiling one of this length takes about 0.4 s. */
 const SCHEMA_CHARACTERS_MAX = 64 * 1024;
@@ -22,14 +23,7 @@ export interface SchemaInput {
   readonly filledBytesMax?: number | undefined;
 }
 
-/** Plain data, so that a thread can send it. */
-export type Verdict =
-  | { readonly kind: "fits"; readonly filled?: string }
-  | { readonly kind: "unfit"; readonly field: string; readonly message: string }
-  | { readonly kind: "too_large" }
-  | { readonly kind: "unusable"; readonly reason: string }
-  /** The check of this input took too long, or those of its whole call did. */
-  | { readonly kind: "slow" | "call_slow" };
+export type { Verdict };
 
 export interface InputSchema {
   /** Upper bound of a check's steps for each character of the input; Infinity when it can be more than linear. */

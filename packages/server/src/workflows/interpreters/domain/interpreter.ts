@@ -6,6 +6,7 @@
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { JobError, JobState } from "../../../engine/jobs/domain/job.ts";
 import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts";
+import type { Verdict } from "../../../engine/jobs/domain/verdict.ts";
 import type { Ended, RunEvent, RunEnd, StartedChild } from "../../runs/domain/decision.ts";
 import type { Journal, ReadPayloads } from "./journal.ts";
 import type { Program } from "../../definitions/domain/program.ts";
@@ -48,6 +49,11 @@ export interface JobProgress {
   readonly snoozed?: JobError | undefined;
 }
 
+export interface StoredSchema {
+  readonly version: number;
+  readonly value: unknown;
+}
+
 export type ChildStart = Omit<StartedChild, "step" | "branch" | "earlier">;
 
 /** One locked run, during one decision. */
@@ -73,6 +79,10 @@ export interface RunHost {
   latestVersion(workflow: string): Promise<number | undefined>;
   /** What clients of the compatibility API have stored as environment variables. */
   environment(): Promise<ReadonlyMap<string, unknown>>;
+  /** A schema that such a client has stored. @param version undefined: the latest */
+  schema(name: string, version: number | undefined): Promise<StoredSchema | undefined>;
+  /** Checks JSON text against a JSON Schema, within a time limit. @throws AppError resource_exhausted */
+  check(schema: object, value: string): Promise<Verdict>;
   /** Whether a connected worker takes this task from this queue. */
   isServed(task: string, queue: string): Promise<boolean>;
   jobs(ids: readonly string[]): Promise<ReadonlyMap<string, JobProgress>>;

@@ -13,6 +13,8 @@ export type RunRequest = RunTarget & RunStart;
 interface RunStart extends OptionValues<typeof RUN_OPTIONS> {
   /** JSON text. */
   readonly input: string;
+  /** The JSON Schema that the input must fit if the workflow has none of its own. Only the compatibility APIs set it. */
+  readonly inputSchema?: unknown;
   /** The caller has run the validator of the workflow's input. */
   readonly isValidated?: boolean | undefined;
   /** Reuses the idempotency key if the run that has taken it has ended. */

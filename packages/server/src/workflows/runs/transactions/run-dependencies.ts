@@ -22,6 +22,8 @@ import type { NewRun, RunLimit, RunRow } from "../store/run.ts";
 import type { NewTimer } from "../store/timer.ts";
 import type { ApprovalLinks } from "../../approvals/transactions/approval-links.ts";
 import type { HistoryFeed } from "../../functions/transactions/history-feed.ts";
+import type { Verdict } from "../../../engine/jobs/domain/verdict.ts";
+import type { StoredSchema } from "../../interpreters/domain/interpreter.ts";
 import type { Journals } from "../../interpreters/transactions/journals.ts";
 import type { Programs } from "../../definitions/transactions/programs.ts";
 import type { ValueCache } from "./read-values.ts";
@@ -33,6 +35,13 @@ export type ReadEnvironment = (
   db: Db,
   namespaceId: number,
 ) => Promise<readonly { readonly name: string; readonly value: unknown }[]>;
+
+/** A schema that such a client has stored. Without a version, the latest one. */
+export type ReadSchema = (
+  db: Db,
+  namespaceId: number,
+  key: { readonly name: string; readonly version: number | undefined },
+) => Promise<StoredSchema | undefined>;
 
 /** What runs need from the rest of the engine. */
 export interface RunDependencies extends Translations {
@@ -64,6 +73,12 @@ export interface RunDependencies extends Translations {
   /** See `RunHost`. */
   readonly epoch?: number | undefined;
   readonly readEnvironment: ReadEnvironment;
+  readonly readSchema: ReadSchema;
+  /** See `RunHost.check`. Both are JSON text. */
+  readonly checkValue: (
+    namespaceId: number,
+    given: { readonly schema: string; readonly input: string },
+  ) => Promise<Verdict>;
   readonly payloadBytesMax: number;
   /** How long idempotency keys are kept. */
   readonly idempotencyMs: () => number;

@@ -216,7 +216,7 @@ async function prepareRuns(
     namespaceId,
     found.map(({ request, program, compiled }) => ({
       workflow: program.workflow,
-      schema: compiled?.inputSchema,
+      schema: compiled?.inputSchema ?? request.inputSchema,
       input: request.input,
       isNew: "definition" in request,
     })),

@@ -74,6 +74,7 @@ export class LockedRunHost implements RunHost {
 
   readonly #tx: Transaction;
   readonly #dependencies: RunDependencies;
+  readonly #schemas = new Map<string, ReturnType<RunHost["schema"]>>();
   #row: RunRow;
   #readBytes = 0;
   #input: Promise<string> | undefined;
@@ -153,6 +154,19 @@ export class LockedRunHost implements RunHost {
     return (this.#environment ??= this.#dependencies
       .readEnvironment(this.#tx, this.#row.namespace_id)
       .then((records) => new Map(records.map(({ name, value }) => [name, value]))));
+  }
+
+  async schema(name: string, version: number | undefined): ReturnType<RunHost["schema"]> {
+    // PostgreSQL rejects text with NUL, so the lookup would fail the transaction.
+    if (name.includes("\0")) return undefined;
+    return this.#schemas.getOrInsertComputed(`${version} ${name}`, () =>
+      this.#dependencies.readSchema(this.#tx, this.#row.namespace_id, { name, version }),
+    );
+  }
+
+  check(schema: object, input: string): ReturnType<RunHost["check"]> {
+    const given = { schema: JSON.stringify(schema), input };
+    return this.#dependencies.checkValue(this.#row.namespace_id, given);
   }
 
   isServed(task: string, queue: string): Promise<boolean> {
