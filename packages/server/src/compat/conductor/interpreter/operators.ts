@@ -69,7 +69,12 @@ export async function runJoin(execution: Execution, join: Task): Promise<boolean
     return false;
   }
   const members = (await tasks.membersOf(join)).filter((member) => member !== join);
-  if (members.some(isAtWork)) return false;
+  const awaited: Task[] = [];
+  for (const member of members) {
+    const task = await awaitedFor(execution, join, member);
+    if (task === undefined || isAtWork(task)) return false;
+    awaited.push(task);
+  }
   const { joinOn } = await tasks.input(join);
   const mayCome = (task: Task): boolean =>
     task !== join && (isInFork(task) || orderOf(task.path, join.path) === "parallel");
@@ -79,8 +84,8 @@ export async function runJoin(execution: Execution, join: Task): Promise<boolean
     tasks.open.values().some((task) => mayCome(task) && (isInFork(task) || task.type !== "JOIN"))
   )
     return false;
-  const failed = members.filter(hasFailed);
-  const ignored = members.filter(
+  const failed = awaited.filter(hasFailed);
+  const ignored = awaited.filter(
     ({ status, isOptional }) => isOptional && status === "COMPLETED_WITH_ERRORS",
   );
   join.members = members.map(({ number }) => number);
@@ -97,6 +102,29 @@ export async function runJoin(execution: Execution, join: Task): Promise<boolean
     });
   } else execution.end(join, { status: "COMPLETED", reason: join.reason });
   return true;
+}
+
+/**
+ * The task whose end counts for a member of a JOIN. A switch completes when it has chosen its case, so the last task of that case counts.
+ *
+ * @returns undefined while that task is still to come
+ */
+async function awaitedFor(
+  execution: Execution,
+  join: Task,
+  member: Task,
+): Promise<Task | undefined> {
+  const { tasks, memo } = execution;
+  const isInCase = (task: Task): boolean => isInside(task.path, member.path);
+  // A JOIN inside of the case would wait for itself.
+  if (member.hasCase !== true || memo.rules === undefined || isInCase(join)) return member;
+  const { decisionCases, defaultCase } = await execution.definitionOf(member);
+  const last = [...Object.values(decisionCases ?? {}), defaultCase ?? []]
+    .flatMap((list) => tasks.named(list.at(-1)?.taskReferenceName ?? "") ?? [])
+    .find(isInCase);
+  if (last !== undefined) return awaitedFor(execution, join, last);
+  // A last task that was skipped never comes.
+  return tasks.open.values().some(isInCase) ? undefined : member;
 }
 
 /** Gives the output of the first of its tasks that has run, or nothing. */
