@@ -35,7 +35,7 @@ export type EndStatus = "COMPLETED" | "FAILED" | "TIMED_OUT" | "TERMINATED";
 
 /**
  * The version of the rules by which executions run. An execution keeps its version, so that an upgrade does not change its course. Since
- * version 1, the interpreter enforces schemas, and a JOIN waits for the case of a switch.
+ * version 1, the interpreter enforces schemas, a JOIN waits for the case of a switch, and a switch reads `selectedCase` from an object.
  */
 export const RULES = 1;
 

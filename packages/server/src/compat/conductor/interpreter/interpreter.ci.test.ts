@@ -81,6 +81,28 @@ describe("Conductor's executions", () => {
     assert.deepEqual(await completed(id), ["fork", "a1", "a2", "join", "a3"]);
   });
 
+  it("take the case of a switch from the selectedCase of an object", async () => {
+    const inputParameters = { by: { selectedCase: "a", score: 3 } };
+
+    const id = await door.start([{ ...choice([typed("NOOP", "chosen")]), inputParameters }]);
+
+    const { tasks } = await read(id);
+    assert.deepEqual(tasks[0]?.outputData, {
+      score: 3,
+      selectedCase: "a",
+      evaluationResult: ["a"],
+    });
+    assert.equal(tasks[1]?.referenceTaskName, "chosen");
+  });
+
+  it("can be resumed while they run", async () => {
+    const id = await door.start([typed("HUMAN", "waiting")]);
+
+    await door.json("PUT", `/workflow/${id}/resume`);
+
+    assert.equal((await read(id)).status, "RUNNING");
+  });
+
   it("keep the other branches of a dynamic fork when one is rerun", async () => {
     const id = await door.start(aDynamicFork([once("b1"), once("b2"), once("b3")]));
     await work("b2", "-b1");

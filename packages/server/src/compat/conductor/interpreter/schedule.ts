@@ -7,7 +7,7 @@ import { caseOutput } from "../domain/system-output.ts";
 import { childInput } from "./children.ts";
 import { Failure, type Execution } from "./execution.ts";
 import { forkBranches } from "./fork-branches.ts";
-import { asText, resolve } from "./resolve.ts";
+import { asPayload, asText, resolve } from "./resolve.ts";
 import { evaluate, type Evaluated } from "./scripts.ts";
 import { keyOf, type Payload } from "./task-list.ts";
 import {
@@ -245,7 +245,13 @@ export class Schedule {
         input,
       );
     }
-    const label = asText(evaluated.value);
+    // An expression can give an object that names the case, and whose other members go into the output.
+    const isRouting =
+      !isDecision &&
+      this.#execution.memo.rules !== undefined &&
+      memberOf(evaluated.value, ["selectedCase"]) !== undefined;
+    const routing = isRouting ? asPayload(evaluated.value) : undefined;
+    const label = asText(routing ? routing["selectedCase"] : evaluated.value);
     const cases = Object.entries(definition.decisionCases ?? {});
     const index = cases.findIndex(
       ([name, list]) => name === label && !(isDecision && list.length === 0),
@@ -255,7 +261,13 @@ export class Schedule {
     this.#add(
       { ...running, ...(hasCase && { hasCase }) },
       { ...(!isDecision && input), case: label, ...(hasCase && { hasChildren: "true" }) },
-      caseOutput(definition, this.#execution.memo.isLegacy ? (evaluated.value ?? null) : label),
+      {
+        ...routing,
+        ...caseOutput(
+          definition,
+          this.#execution.memo.isLegacy ? (evaluated.value ?? null) : label,
+        ),
+      },
     );
     await this.at({ ...task, path: first });
   }

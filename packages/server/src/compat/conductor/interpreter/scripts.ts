@@ -7,7 +7,7 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import { SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { Ended } from "../../../workflows/runs/domain/decision.ts";
 import type { WorkAddress } from "../../../workflows/interpreters/domain/interpreter.ts";
-import { memberOf, splitPath } from "../domain/references.ts";
+import { looseText, memberOf, splitPath } from "../domain/references.ts";
 import { scriptJob, type SystemJob } from "../domain/system-call.ts";
 import type { Execution } from "./execution.ts";
 import { jobInput } from "./secrets.ts";
@@ -68,8 +68,15 @@ export function scriptEnded({ memo }: Execution, { jobId, state, result, error }
   if (state !== "succeeded")
     script.problem = cutText(error?.message ?? state, VALUE_CHARACTERS_MAX);
   else if (text.length <= VALUE_CHARACTERS_MAX) script.value = readJson(text);
-  else script.value = cutText(text, VALUE_CHARACTERS_MAX);
+  else script.value = shortened(text);
   return true;
+}
+
+/** An object that names the case of a switch keeps that member. As a cut text, it would choose the default case. */
+function shortened(text: string): unknown {
+  const selectedCase = memberOf(readJson(text), ["selectedCase"]);
+  if (selectedCase === undefined) return cutText(text, VALUE_CHARACTERS_MAX);
+  return { selectedCase: cutText(looseText(selectedCase), VALUE_CHARACTERS_MAX) };
 }
 
 export function cancelScripts({ memo, host }: Execution): void {

@@ -184,7 +184,7 @@ export async function skip(
 /** @throws AppError run_not_found, change_refused */
 export async function resume(operations: Operations, id: string): Promise<void> {
   const status = workflowStatus(await operations.runGet(id));
-  if (status !== "PAUSED") {
+  if (status !== "PAUSED" && status !== "RUNNING") {
     const message = `The workflow ${id} is not PAUSED so cannot resume. Current status is ${status}`;
     throw new AppError("change_refused", message, { runId: id });
   }
