@@ -93,7 +93,7 @@ interface ConductorFlags extends Pick<ConnectionFlags, "proxy" | "gatewayHeader"
 function conductorCommand(): Command {
   return clientCommand(
     "conductor",
-    "Imports tasks, workflows, schedules and event handlers from Conductor OSS.",
+    "Imports schemas, tasks, workflows, schedules and event handlers from Conductor OSS.",
   )
     .option("--url <url>", "URL of the Conductor API, such as http://conductor:8080/api")
     .option("--dir <folder>", "directory of JSON definitions, instead of a server")

@@ -8,8 +8,9 @@ import { decodeText } from "../../config/decode-text.ts";
 import type { ConductorApi } from "./conductor-api.ts";
 import { CliError } from "../../base/shell/cli-error.ts";
 
-/** In the order in which they are imported: workflows name tasks, and schedules name workflows. */
+/** In the order in which they are imported: tasks name schemas, workflows name tasks, and schedules name workflows. */
 export const DEFINITION_KINDS = [
+  "schema",
   "task",
   "workflow",
   "schedule",
@@ -20,6 +21,7 @@ export type DefinitionKind = (typeof DEFINITION_KINDS)[number];
 
 /** Where the definitions of each kind are. */
 export const PATHS = {
+  schema: "/schema",
   task: "/metadata/taskdefs",
   workflow: "/metadata/workflow",
   schedule: "/scheduler/schedules",
@@ -43,7 +45,7 @@ export async function definitionsOfServer(server: ConductorApi): Promise<readonl
   const found: Definition[] = [];
   for (const kind of DEFINITION_KINDS) {
     const { status, value, message } = await server.call("GET", PATHS[kind]);
-    // Servers without a scheduler, and without the extension for schedules.
+    // Servers without a schema registry, without a scheduler, and without the extension for schedules.
     const isMissing = status === 404 && kind !== "task" && kind !== "workflow";
     if (isMissing) continue;
     if (status !== 200 || !Array.isArray(value)) {
@@ -103,6 +105,7 @@ function kindOf(body: Readonly<Record<string, unknown>>): DefinitionKind | undef
   if ("startWorkflowRequest" in body) return "schedule";
   if ("tasks" in body) return "workflow";
   if ("actions" in body && "event" in body) return "event handler";
+  if ("type" in body && ("data" in body || "externalRef" in body)) return "schema";
   const { name, description: _description, ...others } = body;
   const members = Object.keys(others);
   const isTask = members.length === 0 || members.some((member) => OF_TASKS.test(member));

@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 
 import { addressKind } from "@baton/tasks/network";
 
-import { isJsonObject, isNested } from "../../base/json/exact-json.ts";
+import { isJsonObject, isNested, isSameJson } from "../../base/json/exact-json.ts";
 import { versionOf, type Definition } from "./conductor-definitions.ts";
 
 export interface Need {
@@ -35,6 +35,7 @@ const PLAIN_TYPES: ReadonlySet<string> = new Set([
   ...["FORK", "FORK_JOIN", "FORK_JOIN_DYNAMIC", "JOIN", "EXCLUSIVE_JOIN"],
   ...["SWITCH", "DECISION", "DO_WHILE", "INLINE", "LAMBDA", "JSON_JQ_TRANSFORM"],
 ]);
+const LIMITS: readonly string[] = ["concurrentExecLimit", "rateLimitPerFrequency"];
 /** Names that public DNS does not have. */
 const PRIVATE_NAME = /^[^.]+$|\.(localhost|local|internal|svc|lan|corp|home|intranet|consul)$/;
 const PRIVATE_SETTING =
@@ -71,7 +72,10 @@ export function needsOf({ kind, body }: Definition, present: Present): readonly 
   return [...new Map(needs.map((need) => [need.message, need])).values()];
 }
 
-/** A workflow whose tasks bring along their definitions, which a server does not have during a dry run. */
+/**
+ * A workflow as a server must judge it during a dry run, when it lacks the definitions of the tasks. So the tasks bring along their
+ * templates, and leave out the limits that those definitions have too.
+ */
 export function withTaskDefinitions(
   definition: Definition,
   all: readonly Definition[],
@@ -81,10 +85,23 @@ export function withTaskDefinitions(
   );
   const body: unknown = JSON.parse(JSON.stringify(definition.body), (_, value: unknown) =>
     isTask(value) && tasks.has(value["name"])
-      ? { ...value, taskDefinition: value["taskDefinition"] ?? tasks.get(value["name"]) }
+      ? {
+          ...value,
+          taskDefinition: beforeImport(
+            value["taskDefinition"],
+            membersOf(tasks.get(value["name"])),
+          ),
+        }
       : value,
   );
   return { ...definition, body: membersOf(body) };
+}
+
+function beforeImport(own: unknown, imported: Members): Members {
+  if (!isJsonObject(own)) return { inputTemplate: imported["inputTemplate"] };
+  const isRepeated = (field: string): boolean =>
+    LIMITS.includes(field) && isSameJson(own[field], imported[field] ?? null);
+  return Object.fromEntries(Object.entries(own).filter(([field]) => !isRepeated(field)));
 }
 
 function isTask(value: unknown): value is Members {

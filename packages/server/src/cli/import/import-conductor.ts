@@ -50,6 +50,7 @@ const OWN_FIELDS: ReadonlySet<string> = new Set([
 ]);
 /** What the server shows for a field that a definition leaves out. Other fields are absent, or one of `EMPTY`. */
 const DEFAULTS: Readonly<Record<Definition["kind"], Definition["body"]>> = {
+  schema: { version: 1 },
   task: {
     retryCount: 3,
     retryLogic: "FIXED",
@@ -234,6 +235,7 @@ async function save(
   { isRunningSchedules }: ImportOptions,
 ): Promise<string | undefined> {
   switch (kind) {
+    case "schema":
     case "task":
       return refusal(target.call("POST", PATHS[kind], [body]));
     case "workflow":
@@ -266,6 +268,7 @@ async function check(
     }
     case "task":
       return checkWorkName("name", name)?.message ?? invalidity(target, PATHS[kind], body);
+    case "schema":
     case "scheduled workflow":
       return undefined;
   }

@@ -63,7 +63,11 @@ export const SCHEDULE_CHANGES = {
   schedulePut: operation({
     ...CHANGES,
     ...DEFINES,
-    alsoNeeds: (context, { job }) => needsOf(context, [job]),
+    alsoNeeds: async (context, { job, run }): Promise<readonly Permission[]> => [
+      ...(await needsOf(context, [job])),
+      // A definition can read secrets, and runs later without its author. So it needs what a saved workflow needs.
+      ...(run?.definition === undefined ? [] : (["workflows:change"] as const)),
+    ],
     object: itsName,
     payloads: SCHEDULE_PAYLOADS,
     run: async (

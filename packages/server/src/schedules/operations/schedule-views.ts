@@ -25,9 +25,9 @@ export type ScheduleContext = EngineContext & {
   readonly scheduleInputs: InputCheck;
 };
 
-/** The origin contains the input once more. */
+/** The origin contains the input once more, and a definition can contain payloads. */
 export const SCHEDULE_PAYLOADS = {
-  target: { job: { input: nullText }, origin: omitted },
+  target: { job: { input: nullText }, run: { definition: omitted }, origin: omitted },
 } satisfies Payloads<ScheduleView>;
 
 /** @throws AppError schedule_not_found */

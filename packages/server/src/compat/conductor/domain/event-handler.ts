@@ -37,7 +37,7 @@ export const EventAction = z
     complete_task: TaskEnd.nullish(),
     fail_task: TaskEnd.nullish(),
     terminate_workflow: z.object({ workflowId: text, terminationReason: text }).nullish(),
-    // Accepted for compatibility, but not supported.
+    // Conductor only stores the first. The second is refused in new handlers, but stored ones can have it.
     update_workflow_variables: values,
     start_agent: values,
     expandInlineJSON: flag.transform(Boolean),

@@ -7,6 +7,7 @@ import type { ScheduleRule } from "../../../schedules/domain/rule.ts";
 import type { ScheduleRequest } from "../../../schedules/domain/schedule-spec.ts";
 import type { ScheduleView, StartView } from "../../../schedules/domain/schedule-view.ts";
 import { flag, option, Payload } from "./json-schemas.ts";
+import { memberOf } from "./references.ts";
 import { asObject } from "./system-output.ts";
 
 const optionalText = z.string().nullish();
@@ -28,14 +29,25 @@ export const ConductorSchedule = z.object({
   scheduleEndTime: ms,
   createdBy: optionalText,
   updatedBy: optionalText,
-  startWorkflowRequest: z.object({
-    name: z.string().min(1),
-    version: option(z.int32()).nullish(),
-    correlationId: optionalText,
-    input: Payload.nullish(),
-  }),
+  tags: z.unknown().optional(),
+  startWorkflowRequest: z.preprocess(
+    withInlineName,
+    z.object({
+      name: z.string().min(1),
+      version: option(z.int32()).nullish(),
+      correlationId: optionalText,
+      input: Payload.nullish(),
+      workflowDef: z.unknown().optional(),
+    }),
+  ),
 });
 export type ConductorSchedule = z.infer<typeof ConductorSchedule>;
+
+/** A request with a `workflowDef` starts that definition, whatever name and version it has besides. */
+function withInlineName(request: unknown): unknown {
+  const name = memberOf(request, ["workflowDef", "name"]);
+  return name === undefined ? request : { ...asObject(request), name, version: undefined };
+}
 
 export type TranslatedSchedule =
   | { readonly kind: "schedule"; readonly request: ScheduleRequest }
@@ -144,6 +156,7 @@ export function scheduleJson(view: ScheduleView): object | undefined {
     updatedTime: view.updatedAt.getTime(),
     createdBy: sent?.createdBy,
     updatedBy: sent?.updatedBy,
+    tags: sent?.tags,
     nextRunTime: view.nextAt?.getTime(),
   };
 }

@@ -7,7 +7,8 @@ import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { EventHandler } from "../domain/event-handler.ts";
 import { flag, Named } from "../domain/json-schemas.ts";
-import { read } from "./conductor-error.ts";
+import { unsupportedOfHandler } from "../domain/unsupported-fields.ts";
+import { invalid, read } from "./conductor-error.ts";
 
 const ActiveQuery = z.object({ activeOnly: flag });
 
@@ -22,7 +23,7 @@ export function eventRoutes(app: HttpApp): void {
     return found.filter(({ active }) => active || activeOnly === false);
   });
   app.post("/event", async ({ operations, body }, reply) => {
-    const handler = read(EventHandler, body);
+    const handler = readHandler(body);
     if ((await find(operations, handler.name)) !== undefined) {
       const message = `EventHandler with name ${handler.name} already exists!`;
       throw new AppError("unique_conflict", message);
@@ -31,11 +32,11 @@ export function eventRoutes(app: HttpApp): void {
     return reply.send();
   });
   app.post("/event/validate", async ({ body }, reply) => {
-    read(EventHandler, body);
+    readHandler(body);
     return reply.send();
   });
   app.put("/event", async ({ operations, body }, reply) => {
-    const handler = read(EventHandler, body);
+    const handler = readHandler(body);
     if ((await find(operations, handler.name)) === undefined) throw notFound(handler.name);
     await put(operations, handler);
     return reply.send();
@@ -45,6 +46,14 @@ export function eventRoutes(app: HttpApp): void {
     if (!(await operations.recordDelete({ kind: "event_handler", name }))) throw notFound(name);
     return reply.send();
   });
+}
+
+/** @throws AppError invalid_argument */
+function readHandler(body: unknown): EventHandler {
+  const handler = read(EventHandler, body);
+  const problems = unsupportedOfHandler(handler);
+  if (problems.length > 0) throw invalid(problems);
+  return handler;
 }
 
 /** All handlers, by name. */

@@ -44,6 +44,9 @@ export const StartRequest = z.object({
   taskToDomain: Domains.nullish(),
   priority: Priority.nullish(),
   workflowDef: z.unknown().optional(),
+  externalInputPayloadStoragePath: z
+    .literal("", "is not supported: send the input itself")
+    .nullish(),
   idempotencyKey: z.string().nullish(),
   idempotencyStrategy: z.enum(["FAIL", "RETURN_EXISTING", "FAIL_ON_RUNNING"]).nullish(),
 });
@@ -264,6 +267,6 @@ export async function inputTemplateOf(
   return templateOf((await findWorkflow(operations, name, wanted))?.definition.origin);
 }
 
-function templateOf(origin: unknown): Readonly<Record<string, unknown>> {
+export function templateOf(origin: unknown): Readonly<Record<string, unknown>> {
   return knownDefinition(origin)?.workflow.inputTemplate ?? {};
 }

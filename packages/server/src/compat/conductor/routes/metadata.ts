@@ -20,10 +20,15 @@ import { allTasks, ConductorTaskDef, ConductorWorkflow, typeOf } from "../domain
 import { ownInputSchema, withEnforcement } from "../domain/enforced-schema.ts";
 import { looseFlag, Named, NamedVersion } from "../domain/json-schemas.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
-import { outlineWorkflow } from "../domain/outline.ts";
+import { outlineWorkflow, type OutlinedWorkflow } from "../domain/outline.ts";
 import { memberOf } from "../domain/references.ts";
 import { shownTaskDef, shownWorkflow } from "../domain/shown-definition.ts";
 import { jobOptionsOf, limitsOf, WITHOUT_DEFINITION } from "../domain/task-definition.ts";
+import {
+  unsupportedOfTask,
+  unsupportedOfWorkflow,
+  type Registered,
+} from "../domain/unsupported-fields.ts";
 import { invalid, issuesOf, read } from "./conductor-error.ts";
 import { allPages } from "./search-query.ts";
 
@@ -139,8 +144,19 @@ async function tasksIfPermitted(operations: Operations): Promise<Tasks | undefin
   return operations.taskList().catch(ignoring("permission_denied"));
 }
 
-function templatesOf(known: Tasks): Templates {
-  return (name) => memberOf(known.find((task) => task.name === name)?.origin, ["inputTemplate"]);
+/** The outline of a definition that a caller sends, or all that is wrong with it. */
+function outlineSent(
+  workflow: ConductorWorkflow,
+  body: unknown,
+  known: Tasks | undefined,
+): OutlinedWorkflow {
+  const registered: Registered | undefined =
+    known && ((name) => known.find((task) => task.name === name)?.origin);
+  const problems = unsupportedOfWorkflow(workflow, registered);
+  if (problems.length > 0) return { kind: "problems", problems };
+  const templates: Templates | undefined =
+    registered && ((name) => memberOf(registered(name), ["inputTemplate"]));
+  return outlineWorkflow(workflow, withEnforcement(body), templates);
 }
 
 /** @param place in its batch, before the names of the fields */
@@ -150,18 +166,14 @@ function problemsOf(
   known: Tasks | undefined,
 ): readonly SpecProblem[] {
   const { data, error } = ConductorWorkflow.safeParse(body);
-  const result = data && outlineWorkflow(data, body, known && templatesOf(known));
+  const result = data && outlineSent(data, body, known);
   const problems = result?.kind === "problems" ? result.problems : issuesOf(error);
   return problems.map(({ field, message }) => ({ field: place + field, message }));
 }
 
 /** The workflow that a definition of Conductor is here. @throws AppError invalid_argument */
 function translate(body: unknown, known: Tasks | undefined): WorkflowDefinition {
-  const result = outlineWorkflow(
-    read(ConductorWorkflow, body),
-    withEnforcement(body),
-    known && templatesOf(known),
-  );
+  const result = outlineSent(read(ConductorWorkflow, body), body, known);
   if (result.kind === "problems") throw invalid(result.problems);
   return { ...result.definition, ...descriptionOf(result.definition.description) };
 }
@@ -229,6 +241,8 @@ function workflowDef({ name, version, createdAt, definition }: WorkflowView): ob
 /** @param audit when it was made and changed */
 function toTask(body: unknown, audit: object): TaskDefinition {
   const given = read(ConductorTaskDef, body);
+  const problems = unsupportedOfTask(given);
+  if (problems.length > 0) throw invalid(problems);
   const { name, description } = given;
   const { retry, ...options } = jobOptionsOf(given);
   // Conductor takes larger values, such as the largest integer for no limit. They stay in `origin`.

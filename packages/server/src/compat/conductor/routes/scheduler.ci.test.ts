@@ -5,6 +5,7 @@ import { before, describe, it } from "node:test";
 import { aConductorDoor, type ConductorDoor } from "../../../../test/compat/a-conductor-door.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
+import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
 
 const WORKFLOW = {
   name: "report",
@@ -45,6 +46,42 @@ describe("schedules of Conductor", () => {
     });
     return found.at(-1);
   };
+
+  it("starts the definition that a schedule brings along, and not the registered one of that name", async () => {
+    const tasks = [{ name: "own", taskReferenceName: "own", type: "NOOP" }];
+    const outputParameters = { format: "${workflow.input.format}" };
+    const workflowDef = {
+      name: "report",
+      inputTemplate: { format: "csv" },
+      tasks,
+      outputParameters,
+    };
+    const startWorkflowRequest = { version: 2, workflowDef };
+
+    await door.json("POST", "/scheduler/schedules", {
+      name: "own",
+      cronExpression: EVERY_SECOND,
+      startWorkflowRequest,
+    });
+
+    const { workflowId = "" } = (await first("own")) ?? {};
+    const shown = await door.json("GET", "/scheduler/schedules/own");
+    await door.json("DELETE", "/scheduler/schedules/own");
+    assert.deepEqual((await door.ended(workflowId)).output, { format: "csv" });
+    assert.partialDeepStrictEqual(shown, { startWorkflowRequest });
+  });
+
+  it("needs the permission to save workflows for a schedule with a definition of its own", async () => {
+    const permissions = new Set(["schedules:change", "runs:start"] as const);
+    const caller = await door.entrance.enterAs({ ...LOCAL_ADMINISTRATOR, permissions }, undefined);
+    const job = { task: "workflow:own", input: "{}" };
+    const request = { name: "denied", rule: { cron: ["0 9 1 1 *"] }, job };
+
+    await assert.rejects(
+      caller.schedulePut({ ...request, run: { definition: {} } }),
+      /workflows:change/,
+    );
+  });
 
   it("starts workflows with what the schedule gives, and tells the time of its tick", async () => {
     await door.json(
@@ -222,7 +259,7 @@ describe("schedules of Conductor", () => {
     ["no workflow", { startWorkflowRequest: undefined }, 400],
     ...Object.entries({
       "an invalid domain": { taskToDomain: { make: "e*u" } },
-      "a definition of its own": { workflowDef: WORKFLOW },
+      "an invalid definition of its own": { workflowDef: { ...WORKFLOW, tasks: [] } },
       "an idempotency key": { idempotencyKey: "once" },
     }).map(
       ([what, more]) => [what, { startWorkflowRequest: { name: "report", ...more } }, 400] as const,

@@ -24,7 +24,8 @@ import { asObject } from "../domain/system-output.ts";
 import { inBulk } from "./bulk.ts";
 import { invalid, read } from "./conductor-error.ts";
 import { inputAt } from "./earlier-inputs.ts";
-import { inputTemplateOf, routingOf, StartRequest } from "./executions.ts";
+import { inputTemplateOf, routingOf, StartRequest, templateOf } from "./executions.ts";
+import { translated as translatedWorkflow } from "./metadata.ts";
 import { allPages, comparing, conditionsOf, fulfils, pageOf, PageQuery } from "./search-query.ts";
 
 /** As in Conductor. */
@@ -48,7 +49,6 @@ const NextOfOne = z.object({ count: z.coerce.number().int().min(1).default(PREVI
 /** What a tick cannot do is refused, because the schedule would otherwise run without it. */
 const ScheduledStart = z.object({
   startWorkflowRequest: StartRequest.extend({
-    workflowDef: z.null("is not supported in a schedule: register the workflow").optional(),
     idempotencyKey: z.literal("", "is not supported in a schedule").nullish(),
   }),
 });
@@ -171,7 +171,7 @@ async function saveSchedule(
   const wanted = asObject(memberOf(body, "startWorkflowRequest"));
   // A caller who may not read payloads sees these fields as empty. Saving the schedule as it was shown must not erase them.
   const kept = isHidden && isSameWorkflow ? startRequestOf(old) : {};
-  const unseen = ["input", "taskToDomain", "priority"]
+  const unseen = ["input", "taskToDomain", "priority", "workflowDef"]
     .filter((field) => field in kept && isEmpty(memberOf(wanted, field)))
     .map((field) => [field, memberOf(kept, field)] as const);
   const whole = { ...body, startWorkflowRequest: { ...wanted, ...Object.fromEntries(unseen) } };
@@ -179,13 +179,18 @@ async function saveSchedule(
   const start = schedule.startWorkflowRequest;
   const sent = ConductorSchedule.safeParse(old?.target.origin).data;
   const by = await callerOf(operations);
-  const inputTemplate = await inputTemplateOf(operations, start);
+  const { workflowDef = null } = start;
+  const definition =
+    workflowDef === null ? undefined : await translatedWorkflow(operations, workflowDef);
+  const inputTemplate = definition
+    ? templateOf(definition.origin)
+    : await inputTemplateOf(operations, start);
   const translated = translateSchedule(schedule, inputTemplate);
   if (translated.kind === "problem") {
     throw invalid([{ field: translated.field, message: translated.problem }]);
   }
   const routing = await routingOf(operations, read(ScheduledStart, whole).startWorkflowRequest);
-  const run = { ...translated.request.run, ...routing };
+  const run = { ...translated.request.run, ...routing, definition };
   const origin = {
     ...whole,
     createdBy: sent?.createdBy ?? schedule.createdBy ?? by,

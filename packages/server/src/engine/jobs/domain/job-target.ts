@@ -17,6 +17,8 @@ export function workflowOf({ task }: Pick<JobTarget, "task">): string | undefine
 export interface RunOptions {
   /** Default: the latest when the tick fires. */
   readonly version?: number | undefined;
+  /** A workflow definition for these runs alone, in place of the saved workflow of that name. Only the compatibility APIs set it. */
+  readonly definition?: unknown;
   readonly correlationId?: string | undefined;
   /** The priority of the run's jobs, and their queues by task. */
   readonly jobDefaults?:

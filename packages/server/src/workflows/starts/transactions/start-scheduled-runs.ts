@@ -2,16 +2,18 @@
  * Lets schedules start runs. A schedule knows only jobs, and may not import workflows. So it hands over the job of a tick, and if the job's
  * task names a workflow, this file starts a run with the job's id instead.
  */
-import { AppError } from "../../../base/errors.ts";
+import { AppError, invalidWorkflow } from "../../../base/errors.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { workflowOf } from "../../../engine/jobs/domain/job-target.ts";
+import { workflowOf, type RunOptions } from "../../../engine/jobs/domain/job-target.ts";
 import { mergeEffects } from "../../../engine/jobs/transactions/effects.ts";
 import type { OwnedJob, OwnedWork } from "../../../engine/jobs/transactions/job-owner.ts";
 import { inputRefusal } from "../../runs/domain/input-refusal.ts";
+import { checkWorkflow } from "../../definitions/domain/check-workflow.ts";
 import { impliedSchemaOf } from "../../definitions/domain/program.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
 import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
 import { workflowFind } from "../../definitions/store/workflow.ts";
+import { storeProgram } from "../../definitions/transactions/keep-program.ts";
 import type { RunDependencies, RunStart } from "../../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
 import { runMapping } from "../../../engine/deployments/domain/templates.ts";
@@ -97,11 +99,8 @@ async function startOf(
   { id, namespaceId, owner, spec, run }: OwnedJob,
   name: string,
 ): Promise<RunStart | AppError> {
-  const workflow = await workflowFind(tx, namespaceId, name, run?.version);
-  if (workflow === undefined) {
-    const version = run?.version === undefined ? "" : ` with version ${run.version}`;
-    return new AppError("workflow_not_found", `Workflow ${name}${version} not found.`, { name });
-  }
+  const workflow = await programOf(tx, namespaceId, name, run);
+  if (workflow instanceof AppError) return workflow;
   return {
     id,
     namespaceId,
@@ -116,4 +115,22 @@ async function startOf(
     tags: spec.tags,
     traceParent: spec.traceParent,
   };
+}
+
+async function programOf(
+  tx: Transaction,
+  namespaceId: number,
+  name: string,
+  { definition, version }: RunOptions = {},
+): Promise<{ readonly program_id: number; readonly version?: number } | AppError> {
+  if (definition !== undefined) {
+    const checked = checkWorkflow(definition);
+    if (checked.kind === "problems") return invalidWorkflow(checked.problems);
+    return { program_id: await storeProgram(tx, checked.definition) };
+  }
+  const found = await workflowFind(tx, namespaceId, name, version);
+  const wanted = version === undefined ? "" : ` with version ${version}`;
+  return (
+    found ?? new AppError("workflow_not_found", `Workflow ${name}${wanted} not found.`, { name })
+  );
 }
