@@ -69,6 +69,24 @@ const BUGS: Readonly<Record<string, (move: Move) => boolean>> = {
     return isFirst && within.length > 0 && !(`${action.execution}:${action.reference}` in before);
   },
 
+  "before Conductor 4, a JOIN that names a switch ignores the tasks of its case": (move) =>
+    tasksOf(move.after).some((join) => {
+      if (join.type !== "JOIN" || !join.status.startsWith("COMPLETED")) return false;
+      const named = listOf(fieldsOf(join.fields["inputData"])["joinOn"]);
+      const isInCase = (task: TaskEntry): boolean =>
+        ["SWITCH", "DECISION"]
+          .flatMap((type) => containersOf(move, task, type))
+          .some(({ reference }) => named.includes(reference));
+      return tasksOf(move.after, join.execution).some(
+        (task) => isInCase(task) && task.status !== "COMPLETED" && task.fields["retried"] !== true,
+      );
+    }),
+
+  "a rerun gives a worker an input that the task's schema has refused": (move) => {
+    const { reasonForIncompletion: reason, pollCount } = rerunTask(move)?.fields ?? {};
+    return textOf(reason).startsWith("Schema ") && pollCount === 0;
+  },
+
   "a JOIN on a skipped task throws at each evaluation": ({ outline, action, before }) =>
     action.kind === "skip" &&
     entryOf(before, action.execution).status === "RUNNING" &&

@@ -125,6 +125,20 @@ const VALUES: Readonly<Record<string, (mismatch: Mismatch, situation: Situation)
     path.length === 4 &&
     conductor === undefined,
 
+  "a task that was skipped before its turn has no scheduledTime": ({ path, baton }, { task }) =>
+    task["status"] === "SKIPPED" && path[1] === "scheduledTime" && baton === 0,
+
+  "a task whose input a schema has refused has no response timeout and no domain": (
+    { path, baton },
+    { task },
+  ) =>
+    textOf(task["reasonForIncompletion"]).startsWith("Schema ") &&
+    ["responseTimeoutSeconds", "domain"].includes(path[1] ?? "") &&
+    !baton,
+
+  "a schema in an inline definition is shown as it was sent, without times": ({ path, baton }) =>
+    /putSchema\.(create|update)Time$/.test(path.join(".")) && baton === undefined,
+
   "a JOIN counts no retries": ({ path, baton }, { task }) =>
     task["workflowTask"] === "JOIN" && path[1] === "retryCount" && baton === 0,
 
@@ -230,7 +244,7 @@ const VALUES: Readonly<Record<string, (mismatch: Mismatch, situation: Situation)
   },
 };
 
-const SCRIPT_ERRORS = "the errors of scripts and HTTP calls have other words";
+const SCRIPT_ERRORS = "the errors of scripts, HTTP calls and schemas have other words";
 const SCRIPTS = new Set(["INLINE", "LAMBDA", "JSON_JQ_TRANSFORM", "HTTP"]);
 
 /**
@@ -259,8 +273,13 @@ export function listedValue(
   )?.[0];
 }
 
-/** The texts with which scripts have failed. */
+/** The texts with which scripts have failed, and what schemas have found wrong. */
 export function scriptErrors(state: State): readonly string[] {
+  const faults = Object.values(state).flatMap(
+    (fields) =>
+      /^Schema \S+ validation failed (.*)$/s.exec(textOf(fields["reasonForIncompletion"]))?.[1] ??
+      [],
+  );
   return tasksOf(state)
     .filter(({ type }) => SCRIPTS.has(type))
     .flatMap(({ fields }) => [
@@ -269,5 +288,6 @@ export function scriptErrors(state: State): readonly string[] {
         .map((name) => fieldsOf(fields["outputData"])[name])
         .filter((text) => typeof text === "string"),
     ])
+    .concat(faults)
     .filter((text) => text !== "");
 }

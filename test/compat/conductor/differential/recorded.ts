@@ -2,15 +2,16 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
+import { textOf } from "./json.ts";
 import { pack, unpack, type PackedStep, type Recording } from "./recording.ts";
 import type { Scenario } from "./scenario.ts";
-import { executionsOf, tasksOf } from "./state.ts";
+import { executionsOf, membersOf, tasksOf } from "./state.ts";
 
 const FILE = path.join(import.meta.dirname, "recorded.jsonl");
 const COUNT = 40;
 
 export interface Recorded {
-  /** The options that generate it. */
+  /** The options that have generated it. A later generator can make another scenario of them. */
   readonly name: string;
   readonly scenario: Scenario;
   readonly recording: Recording;
@@ -56,6 +57,12 @@ function featuresOf(recording: Recording): ReadonlySet<string> {
       ]),
       ...executionsOf(state).map(({ key, status }) => `${depth(key)} ${status}`),
       ...tasksOf(state).map(({ type, status }) => `${type} ${status}`),
+      ...[...executionsOf(state), ...tasksOf(state)]
+        .filter(({ fields }) => textOf(fields["reasonForIncompletion"]).startsWith("Schema "))
+        .map(({ status, fields }) => `schema ${status} ${String(fields["pollCount"])}`),
+      ...tasksOf(state).flatMap((join) =>
+        membersOf(state, join).map((member) => `${join.type} ${join.status} on ${member?.type}`),
+      ),
     ]),
   );
 }

@@ -3,6 +3,7 @@ import type { Fields } from "../json.ts";
 import { MOCK_ORIGIN } from "../scenario.ts";
 import { defineTask, newTask, type Place, type Task } from "./draft.ts";
 import { parameter, parameters } from "./parameters.ts";
+import { taskSchemas } from "./schemas.ts";
 
 /** A task that stays until the driver acts. */
 export function blockingTask(place: Place): Task {
@@ -27,6 +28,7 @@ export function simpleTask(place: Place): Task {
   if (dice.chance(0.88)) {
     defineTask(draft, task.name, {
       ...dice.maybe(0.2, { inputTemplate: { p: "of template", t: "${workflow.input.word}" } }),
+      ...dice.maybe(0.2, taskSchemas(place)),
       ...(draft.hasTimers && !place.isParallel && dice.maybe(0.6, timer(place))),
     });
   }

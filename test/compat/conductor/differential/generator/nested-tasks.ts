@@ -17,6 +17,7 @@ import {
   timedWait,
 } from "./leaf-tasks.ts";
 import { childInput, parameter, parameters, readableOf } from "./parameters.ts";
+import { workflowSchemas } from "./schemas.ts";
 
 const LEVEL_MAX = 3;
 
@@ -43,6 +44,7 @@ export function workflow(outer: Omit<Place, "readable">, blocks: boolean): Defin
     ...dice.maybe(0.3, { variables: { v: "initial" } }),
     ...dice.maybe(0.1, { inputTemplate: { word: "c", absent: "of template" } }),
     ...dice.maybe(0.05, { restartable: false }),
+    ...dice.maybe(0.15, workflowSchemas(place)),
     ...(timesOut && { timeoutSeconds: 2, timeoutPolicy: "TIME_OUT_WF" }),
     ...(dice.chance(0.1) && { failureWorkflow: failureWorkflow(place) }),
   };
@@ -138,8 +140,8 @@ function fork(place: Place, blocks: boolean): readonly Task[] {
   const moving = blocks ? -1 : dice.between(0, count);
   const forkTasks = Array.from({ length: count }, (_, index) => {
     const branch = sequence(inner, dice.between(1, 2), index !== moving);
-    // A JOIN on a choice would not wait for its case.
-    if (["SWITCH", "DECISION"].includes(branch.at(-1)?.type ?? "")) branch.push(simpleTask(inner));
+    // The JOIN then names a choice.
+    if (dice.chance(0.15)) branch.push(...choice(after(inner, branch)).slice(0, 1));
     if (dice.chance(0.03)) branch.push(simpleTask(inner), terminateTask(inner));
     return branch;
   });
@@ -212,6 +214,10 @@ function choice(place: Place): readonly Task[] {
     ["SWITCH", { evaluatorType: "value-param", expression: "word" }],
     ["SWITCH", { evaluatorType: "value-param", expression: "word" }],
     ["SWITCH", { evaluatorType: "javascript", expression: script }],
+    [
+      "SWITCH",
+      { evaluatorType: "javascript", expression: `({ selectedCase: ${script}, n: $.n })` },
+    ],
     ["DECISION", dice.pick([{ caseValueParam: "word" }, { caseExpression: script }])],
   ]);
   const task = newTask(draft, type, type.toLowerCase());
