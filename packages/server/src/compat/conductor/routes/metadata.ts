@@ -16,19 +16,19 @@ import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts"
 import type { WorkflowDefinition } from "../../../workflows/definitions/domain/definition.ts";
 import type { WorkflowView } from "../../../workflows/runs/domain/run-view.ts";
 import type { Templates } from "../domain/check-definition.ts";
-import {
-  allTasks,
-  ConductorTaskDef,
-  ConductorWorkflow,
-  SchemaRef,
-  typeOf,
-} from "../domain/definition.ts";
+import { allTasks, ConductorTaskDef, ConductorWorkflow, typeOf } from "../domain/definition.ts";
+import { ownInputSchema, withEnforcement } from "../domain/enforced-schema.ts";
 import { looseFlag, Named, NamedVersion } from "../domain/json-schemas.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
-import { outlineWorkflow } from "../domain/outline.ts";
+import { outlineWorkflow, type OutlinedWorkflow } from "../domain/outline.ts";
 import { memberOf } from "../domain/references.ts";
 import { shownTaskDef, shownWorkflow } from "../domain/shown-definition.ts";
 import { jobOptionsOf, limitsOf, WITHOUT_DEFINITION } from "../domain/task-definition.ts";
+import {
+  unsupportedOfTask,
+  unsupportedOfWorkflow,
+  type Registered,
+} from "../domain/unsupported-fields.ts";
 import { invalid, issuesOf, read } from "./conductor-error.ts";
 import { allPages } from "./search-query.ts";
 
@@ -144,8 +144,19 @@ async function tasksIfPermitted(operations: Operations): Promise<Tasks | undefin
   return operations.taskList().catch(ignoring("permission_denied"));
 }
 
-function templatesOf(known: Tasks): Templates {
-  return (name) => memberOf(known.find((task) => task.name === name)?.origin, ["inputTemplate"]);
+/** The outline of a definition that a caller sends, or all that is wrong with it. */
+function outlineSent(
+  workflow: ConductorWorkflow,
+  body: unknown,
+  known: Tasks | undefined,
+): OutlinedWorkflow {
+  const registered: Registered | undefined =
+    known && ((name) => known.find((task) => task.name === name)?.origin);
+  const problems = unsupportedOfWorkflow(workflow, registered);
+  if (problems.length > 0) return { kind: "problems", problems };
+  const templates: Templates | undefined =
+    registered && ((name) => memberOf(registered(name), ["inputTemplate"]));
+  return outlineWorkflow(workflow, withEnforcement(body), templates);
 }
 
 /** @param place in its batch, before the names of the fields */
@@ -155,14 +166,14 @@ function problemsOf(
   known: Tasks | undefined,
 ): readonly SpecProblem[] {
   const { data, error } = ConductorWorkflow.safeParse(body);
-  const result = data && outlineWorkflow(data, body, known && templatesOf(known));
+  const result = data && outlineSent(data, body, known);
   const problems = result?.kind === "problems" ? result.problems : issuesOf(error);
   return problems.map(({ field, message }) => ({ field: place + field, message }));
 }
 
 /** The workflow that a definition of Conductor is here. @throws AppError invalid_argument */
 function translate(body: unknown, known: Tasks | undefined): WorkflowDefinition {
-  const result = outlineWorkflow(read(ConductorWorkflow, body), body, known && templatesOf(known));
+  const result = outlineSent(read(ConductorWorkflow, body), body, known);
   if (result.kind === "problems") throw invalid(result.problems);
   return { ...result.definition, ...descriptionOf(result.definition.description) };
 }
@@ -184,21 +195,8 @@ export async function translated(
     if (name !== "" && !knownNames.has(name))
       await operations.taskPut({ name, ...WITHOUT_DEFINITION }, { isNewOnly: true });
   }
-  const { enforceSchema, inputSchema } = read(ConductorWorkflow, body);
-  if (enforceSchema !== true || !inputSchema) return definition;
-  const schema = await schemaOf(operations, inputSchema);
-  return { ...definition, ...(schema && { inputSchema: schema }) };
-}
-
-/** The JSON Schema that a definition has or names. Conductor takes a name that it does not know. */
-async function schemaOf(
-  operations: Operations,
-  { data, name, version }: SchemaRef,
-): Promise<object | undefined> {
-  if (data) return data;
-  const kept = (await operations.recordList("schema")).filter((record) => record.name === name);
-  const found = version ? kept.find((record) => record.version === version) : kept.at(-1);
-  return SchemaRef.safeParse(found?.value).data?.data ?? undefined;
+  const inputSchema = ownInputSchema(read(ConductorWorkflow, definition.origin));
+  return { ...definition, ...(inputSchema && { inputSchema }) };
 }
 
 export function bulkResponse(
@@ -243,6 +241,8 @@ function workflowDef({ name, version, createdAt, definition }: WorkflowView): ob
 /** @param audit when it was made and changed */
 function toTask(body: unknown, audit: object): TaskDefinition {
   const given = read(ConductorTaskDef, body);
+  const problems = unsupportedOfTask(given);
+  if (problems.length > 0) throw invalid(problems);
   const { name, description } = given;
   const { retry, ...options } = jobOptionsOf(given);
   // Conductor takes larger values, such as the largest integer for no limit. They stay in `origin`.
