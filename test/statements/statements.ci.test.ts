@@ -103,6 +103,12 @@ describe("the server's statements", () => {
     assert.deepEqual([...faults.keys()], [], [...faults].flat().join("\n\n"));
   });
 
+  it("are ASCII, so that a database in LATIN1 accepts them", () => {
+    const others = variants.filter(({ text }) => /\P{ASCII}/u.test(text));
+
+    assert.deepEqual([...new Set(others.map(({ name }) => name))], []);
+  });
+
   it("have no template that was left unchecked", async (t) => {
     const client = await aClient(t);
     const unchecked: string[] = [];

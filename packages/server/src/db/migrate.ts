@@ -367,6 +367,7 @@ async function readMigration(directory: string, fileName: string): Promise<Migra
     number: Number(match[1]),
     name: fileName.slice(0, -".sql".length),
     checksum: createHash("sha256").update(text).digest("hex"),
-    text,
+    // Some released migrations have characters such as "…" in comments. A database in LATIN1 would refuse the whole file.
+    text: text.replaceAll(/^--.*\P{ASCII}.*$/gmu, "--"),
   };
 }

@@ -304,7 +304,8 @@ describe("commands that change jobs", () => {
     const one = await baton("tasks", "test_sleep", "--json");
     const none = await baton("tasks", "nosuch");
 
-    assert.match(all.stdout, /\necho +\d+ +Returns its input\.\n/);
+    assert.match(all.stdout, /\necho +default +Returns its input\.\n/);
+    assert.match(all.stdout, /\njq +3 +Applies a jq filter/);
     assert.equal(JSON.parse(one.stdout).inputSchema.properties.durationMs.type, "integer");
     assert.equal(none.exitCode, 6);
   });
