@@ -3,7 +3,7 @@ import type { TSchema } from "@fastify/type-provider-typebox";
 
 import type { Entrance } from "../app/entrance.ts";
 import type { Config } from "../config/config.ts";
-import type { Method, MethodContext } from "./grpc/methods.ts";
+import type { Method, MethodContext, WatchCall } from "./grpc/methods.ts";
 import type { HttpApp } from "./http/app.ts";
 import type { LongRequests } from "./http/long-requests.ts";
 
@@ -14,6 +14,10 @@ export type CompatibilitySettings = Pick<Config, "compatibility" | "access" | "a
 export interface ApiReference {
   readonly tags: readonly { readonly name: string; readonly description: string }[];
   readonly paths: Readonly<Record<string, object>>;
+}
+
+export interface CompatibilityWatchOptions extends Pick<MethodContext, "watch" | "logger"> {
+  readonly settings: CompatibilitySettings;
 }
 
 export interface CompatibilityApis {
@@ -39,6 +43,7 @@ export interface CompatibilityApis {
     readonly context: MethodContext;
     readonly serverId: () => string;
     readonly payloadBytesMax: number;
-    readonly settings?: CompatibilitySettings | undefined;
   }) => readonly Method[];
+  /** Wraps the server's watcher of gRPC calls, which also sees the calls that are refused before they reach their method. */
+  readonly watchGrpcCalls: (options: CompatibilityWatchOptions) => WatchCall | undefined;
 }

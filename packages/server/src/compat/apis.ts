@@ -12,6 +12,11 @@ import { orchestratorDoor, OrchestratorJobStatus } from "./orchestrator/http-orc
 import { orchestratorMethods } from "./orchestrator/orchestrator-service.ts";
 import { platformDoor, PlatformJobStatus } from "./platform/http-platform.ts";
 
+/** A service's name is taken from the path of one of its methods, `/package.Service/Method`. */
+const GRPC_SERVICES = [MasterServiceService, OrchestratorService].map(({ listJobs: { path } }) =>
+  path.slice(1, path.lastIndexOf("/")),
+);
+
 export const COMPATIBILITY_APIS: CompatibilityApis = {
   schemas: [OrchestratorJobStatus, PlatformJobStatus],
   reference: schedulingReference,
@@ -22,15 +27,10 @@ export const COMPATIBILITY_APIS: CompatibilityApis = {
     clusterDoor(app, serverId);
     orchestratorDoor(app);
   },
-  // A service's name is taken from the path of one of its methods, `/package.Service/Method`.
-  grpcServices: [MasterServiceService, OrchestratorService].map(({ listJobs: { path } }) =>
-    path.slice(1, path.lastIndexOf("/")),
-  ),
-  grpcMethods: ({ settings, ...options }) => {
-    const context = settings ? withDecisionLog(options.context, settings) : options.context;
-    return [
-      ...Object.values(masterMethods({ ...options, context })),
-      ...Object.values(orchestratorMethods(context)),
-    ];
-  },
+  grpcServices: GRPC_SERVICES,
+  grpcMethods: (options) => [
+    ...Object.values(masterMethods(options)),
+    ...Object.values(orchestratorMethods(options.context)),
+  ],
+  watchGrpcCalls: (options) => withDecisionLog(options, GRPC_SERVICES),
 };

@@ -6,38 +6,35 @@ import { appendFileSync, mkdirSync } from "node:fs";
 import path from "node:path";
 
 import { requestOf } from "../api/grpc/entrance-request.ts";
-import type { CallEnd, MethodContext } from "../api/grpc/methods.ts";
-import type { CompatibilitySettings } from "../api/compatibility.ts";
+import type { CallEnd, MethodContext, WatchCall } from "../api/grpc/methods.ts";
+import type { CompatibilityWatchOptions } from "../api/compatibility.ts";
 import { AppError } from "../base/errors.ts";
 
 type Write = (line: string) => void;
 
-/** @returns a context whose calls are logged, if the settings ask for that */
+/** @returns a watcher that also logs the calls of these services, if the settings ask for that */
 export function withDecisionLog(
-  context: MethodContext,
-  { access, audit, compatibility }: CompatibilitySettings,
-): MethodContext {
+  { watch, logger, settings: { access, audit, compatibility } }: CompatibilityWatchOptions,
+  services: readonly string[],
+): WatchCall | undefined {
   const target = compatibility.decisionLog ?? (audit === "database" ? "off" : audit);
   if (access === undefined || audit === undefined || target === undefined || target === "off") {
-    return context;
+    return watch;
   }
-  const { logger, watch } = context;
   const write = writerOf(target, logger);
-  return {
-    ...context,
-    watch: (method, call) => {
-      const next = watch?.(method, call);
-      const client = requestOf(call).from?.peer;
-      return (end) => {
-        next?.(end);
-        const common = { ts: new Date().toISOString(), method, client };
-        decisionsOf(end)
-          .then((decisions) => {
-            for (const one of decisions) write(`${JSON.stringify({ ...one, ...common })}\n`);
-          })
-          .catch((err: unknown) => logger.error({ err }, "an access decision was not logged"));
-      };
-    },
+  return (method, call) => {
+    const next = watch?.(method, call);
+    if (!services.some((service) => method.startsWith(`/${service}/`))) return next;
+    const client = requestOf(call).from?.peer;
+    return (end) => {
+      next?.(end);
+      const common = { ts: new Date().toISOString(), method, client };
+      decisionsOf(end)
+        .then((decisions) => {
+          for (const one of decisions) write(`${JSON.stringify({ ...one, ...common })}\n`);
+        })
+        .catch((err: unknown) => logger.error({ err }, "an access decision was not logged"));
+    };
   };
 }
 

@@ -105,7 +105,11 @@ export interface GrpcServer {
 export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   const { entrance, logger } = options;
   logThrough(logger);
-  const { calls = new CallTally(), watch } = options;
+  const { calls = new CallTally(), compat, compatSettings: settings } = options;
+  const watch =
+    compat && settings
+      ? compat.watchGrpcCalls({ watch: options.watch, logger, settings })
+      : options.watch;
   const context: MethodContext = {
     entrance,
     logger,
@@ -129,7 +133,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   for (const method of allMethods(options, context)) method(server);
   const health = options.isPrivate
     ? undefined
-    : addHealth(server, [...SERVICE_NAMES, ...(options.compat?.grpcServices ?? [])]);
+    : addHealth(server, [...SERVICE_NAMES, ...(compat?.grpcServices ?? [])]);
   if (!options.isPrivate) addReflection(server);
 
   const isReadyNow = async () => (await entrance.enterAs(LOCAL_ADMINISTRATOR)).isReady();
@@ -198,7 +202,7 @@ const SERVICE_NAMES = Object.values(contract).flatMap((member) =>
 );
 
 function allMethods(options: GrpcServerOptions, context: MethodContext): readonly Method[] {
-  const { workerConnect, serverId, compat, compatSettings: settings } = options;
+  const { workerConnect, serverId, compat } = options;
   const payloadBytesMax = options.payloadBytesMax ?? PAYLOAD_BYTES_MAX_DEFAULT;
   return [
     jobMethods(context, payloadBytesMax),
@@ -223,7 +227,7 @@ function allMethods(options: GrpcServerOptions, context: MethodContext): readonl
     valueMethods(context),
     holdMethods(context),
     secretMethods(context),
-    compat?.grpcMethods({ context, serverId, payloadBytesMax, settings }) ?? [],
+    compat?.grpcMethods({ context, serverId, payloadBytesMax }) ?? [],
   ].flat();
 }
 
