@@ -64,10 +64,15 @@ describe("the parameters of libpq", { skip: lacksDebianPostgres() || lacksPython
     await openssl(
       "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=certified -passout pass:a+b -keyout client.key -out client.crt",
     );
+    // Node's OpenSSL does not look a self-signed certificate up in revocation lists, so the server shows one that server.crt has issued.
+    await openssl(
+      "req -x509 -key server.key -CA server.crt -CAkey server.key -subj /O=db/CN=localhost -out issued.crt",
+    );
     await writeFile(file("data/pg_hba.conf"), HBA);
     await psql(
       "create user clear password 'secret'; create user scram password 'secret'; create user certified",
       "set password_encryption = md5; create user hashed password 'secret'",
+      "alter system set ssl_cert_file = '../issued.crt'",
       "alter system set ssl_ca_file = '../client.crt'",
       "alter system set ssl_max_protocol_version = 'TLSv1.2'",
       "select pg_reload_conf()",
@@ -121,7 +126,7 @@ describe("the parameters of libpq", { skip: lacksDebianPostgres() || lacksPython
     await writeFile(file("ca.cnf"), "[ca]\ndefault_ca=own\n[own]\ndatabase=index.txt\n");
     const ca = "ca -config ca.cnf -cert server.crt -keyfile server.key -md sha256";
     await openssl(`${ca} -gencrl -crldays 1 -out empty.crl`);
-    await openssl(`${ca} -revoke server.crt`);
+    await openssl(`${ca} -revoke issued.crt`);
     await openssl(`${ca} -gencrl -crldays 1 -out revoked.crl`);
     const hash = (await openssl("crl -hash -noout -in revoked.crl")).stdout.trim();
     await writeFile(file(`${hash}.r0`), await readFile(file("revoked.crl")));

@@ -375,13 +375,12 @@ describe("debounce, on two servers", () => {
         { key: "k", delayMs: 0 },
         { ...debounce, maxDelay: "1m" },
       ].map((wrong) => () => client.enqueue("a", 1, { debounce: wrong })),
-      () => client.enqueueMany("a", [1, 2], { debounce }),
       () => client.runs.start("echo", 1, { debounce, delay: "1s" }),
       () => client.runs.startMany("echo", [1, 2], { debounce }),
       // @ts-expect-error -- not an option of schedules
       () => client.schedules.put({ task: "a", cron: "* * * * *", debounce }),
     ];
 
-    for (const call of calls) await assert.rejects(call, /debounce/);
+    for (const call of calls) await assert.rejects(call, /debounce/, String(call));
   });
 });

@@ -110,7 +110,7 @@ describe("the diagnosis", () => {
   it("reports a failed webhook delivery until it is redelivered", async (t) => {
     const { db, operations, reports, counted } = await start(t);
     const [key, body] = ["k".repeat(32), Buffer.from("{}")];
-    await operations.secretPut({ name: "key", value: key, tasks: [] });
+    await operations.secretPut({ name: "key", value: key, tasks: ["webhook:push"] });
     await operations.taskPut({ name: "pay" });
     await operations.webhookPut({ name: "push", scheme: "github", secrets: ["key"], task: "pay" });
     const headers = {

@@ -171,7 +171,9 @@ for (const [name, { configOf, argumentsOf }] of Object.entries(PROXY_PROGRAMS)) 
       it("leads a Python worker with a URL to its home", { skip: lacksPython() }, async (t) => {
         const python = pythonEnvironment();
         const cleanup = testCleanup(t);
-        const { clientOf, ...servers } = await twoInstallations(cleanup);
+        const { clientOf, ...servers } = await twoInstallations(cleanup, () => ({
+          BATON_ALLOW_UNAUTHENTICATED: "true",
+        }));
         const address = `127.0.0.1:${await freePort()}`;
         const upstreams = new Map(
           Object.entries(servers).map(([one, { httpPort }]) => [one, [`127.0.0.1:${httpPort}`]]),
