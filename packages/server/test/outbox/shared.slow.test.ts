@@ -82,7 +82,7 @@ describe("an outbox in the server's database", () => {
       findings.find(({ check }) => check === "risk: outbox_set_aside")?.message.includes(handle.id),
     );
     const { stdout } = await runCli(t, ["doctor", "--address", site.reach.address]);
-    assert.match(stdout, /\(quarantine\): .*Outbox entries/);
+    assert.match(stdout, /\(risk: outbox_set_aside\): .*Outbox entries/);
   });
 
   it("gives a new id to an entry whose own is used, old or in the future", async () => {

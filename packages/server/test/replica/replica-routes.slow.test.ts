@@ -127,5 +127,11 @@ it("sends lists, searches and charts to the standby, and no other call or loop",
   // These mean something else on a standby, or decide about access.
   const forbidden =
     /read-only transaction|pg_stat_|last_value|event_horizon|pg_current_|baton\.(credential|role|\w*receipt)\b/;
-  assert.equal(forbidden.exec(await readFile(standby.logFile, "utf8"))?.[0], undefined);
+  const statements = (await readFile(standby.logFile, "utf8")).split(/statement: |execute /);
+  // The probe for warnings asks the standby about its own sessions.
+  const others = statements.filter((text) => !text.includes("as old_snapshot"));
+  assert.equal(
+    others.find((text) => forbidden.test(text)),
+    undefined,
+  );
 });
