@@ -16,7 +16,9 @@ import { freePorts } from "../../packages/server/src/local-cluster/free-ports.ts
 import { aServer, runCli, startCli } from "../../packages/server/test/cli.ts";
 import { aDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
 import { until } from "../../packages/server/test/until.ts";
+import { ensureDashboard } from "../../scripts/launch/dashboard.mjs";
 import { lacksNginx } from "../a-nginx.ts";
+import { ROOT } from "../deploy/documented.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 import { aStage, type Stage } from "../stage.ts";
 import { ACCESS, aPlatform, behindNginx, portOf } from "./a-platform.ts";
@@ -43,6 +45,7 @@ const SCRIPT = `import { createClient } from "@baton/sdk"; console.log((await cr
 
 describe("one URL", { skip: lacksPython() || lacksNginx() }, () => {
   it("serves both SDKs, the CLI and the dashboard", async (t) => {
+    await ensureDashboard(ROOT);
     const stage = aStage(t);
     const { httpPort } = await aServer(stage, ACCESS);
     const address = await aPlatform(t, `http://127.0.0.1:${httpPort}`);

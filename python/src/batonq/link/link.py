@@ -126,7 +126,8 @@ class Link:
 
     def _end_in_time(self) -> None:
         lifetime, attempts, is_open = self._lifetime, self._attempts, self._session.is_open
-        if attempts.running or (is_open and (attempts.by_job or attempts.is_paused)):
+        is_reporting = attempts.by_job and (is_open or self._lease.is_in_contact)
+        if attempts.running or is_reporting or (is_open and attempts.is_paused):
             self._active_at = now()
         idle_at = self._active_at + lifetime.idle_s + (0 if is_open else OUTAGE_S)
         if attempts.is_taking and (now() >= idle_at or lifetime.left_ms <= 0):
@@ -189,9 +190,8 @@ class Link:
         if now() >= self._lifetime.ends_at - _TICK_S:
             return True
         lease = self._lease
-        if now() >= self._stopped_at + (TRANSFER_S_MAX if lease.is_valid else 0):
-            return True
-        if now() >= self._overdue_at + (TRANSFER_S_MAX if lease.is_in_contact else 0):
+        gave_up_at = min(self._stopped_at, self._overdue_at)
+        if now() >= gave_up_at + (TRANSFER_S_MAX if lease.is_valid else 0):
             return True
         if session.is_open:
             return not attempts.by_job and now() >= session.drained_at
