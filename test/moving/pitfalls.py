@@ -116,8 +116,18 @@ def test_a_hook_is_retried_for_a_job_that_is_deleted_at_once(serve):
     serve(work)
     job = work.enqueue(7)
     failed(job)
-    job.delete()
-    assert until(lambda: told) == [{"n": 7}]
+
+    def is_deleted():
+        try:
+            job.delete()
+        except BatonError as error:
+            if error.details.get("reason") != "hook_unfinished":
+                raise
+            return False
+        return True
+
+    until(is_deleted)
+    assert told == [{"n": 7}]
 
 
 def test_a_checkpoint_with_a_nul_or_a_falsy_value_reaches_the_next_attempt(serve):

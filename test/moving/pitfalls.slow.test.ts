@@ -112,8 +112,15 @@ const PITFALLS: Record<string, Case> = {
     const input = "x".repeat(2 * 1024 * 1024);
     const job = await s.add(input, { tags: Array.from({ length: 16 }, (_, n) => `tag-${n}`) });
     await assert.rejects(job.result());
-    await job.delete();
-    await s.until("the hook", () => told.length > 0);
+    await s.until("the deletion", () =>
+      job.delete().then(
+        () => true,
+        ({ details }) => {
+          assert.equal(details.reason, "hook_unfinished");
+          return false;
+        },
+      ),
+    );
     assert.ok(told[0] === input);
   },
   async "a hook is retried under a concurrency limit of the queue, and writes once"(s) {

@@ -132,10 +132,10 @@ function keysOf(gate: string, length: number): readonly string[] {
   return Array.from({ length }, (_, index) => `${gate}-${index}`);
 }
 
-/** Its default name ends with it. */
+/** A server's default name ends with its process id and a random suffix. */
 async function serverPid(client: Client): Promise<string | undefined> {
   const server = (await client.servers()).find(({ isAlive }) => isAlive);
-  return /-(\d+)$/.exec(server?.name ?? "")?.[1];
+  return /-(\d+)-[\da-f]{8}$/.exec(server?.name ?? "")?.[1];
 }
 
 async function start(
