@@ -13,6 +13,10 @@ const AREAS: Readonly<Record<string, string>> = {
   tasks: "packages/tasks/**",
   engine: "packages/server/*/{engine,batches,db}/**",
   workflows: "packages/server/*/{workflows,functions,schedules}/**",
+  cli: "packages/server/src/cli/**",
+  integrations:
+    "packages/server/test/{notifications,outbox,plugins,streams,triage,values,webhooks}/**",
+  dashboard: "packages/dashboard/**",
   compat: "{packages/server/*,test}/compat/**",
   server: "packages/{server,torture}/**",
   other: "**",
@@ -23,9 +27,13 @@ export const ISOLATED: readonly string[] = [
   // Sets TMPDIR.
   "packages/tasks/src/data-analysis.ci.test.ts",
   // These register module hooks.
+  "packages/tasks/src/import-file.ci.test.ts",
   "packages/tasks/src/load-tasks.ci.test.ts",
   "test/statements/statements.ci.test.ts",
-  // Registers a tracer.
+  // Changes a setting of PostgreSQL.
+  "packages/server/test/engine/absent-standby.ci.test.ts",
+  // These register a tracer.
+  "packages/server/test/tracing.ci.test.ts",
   "test/chat/telemetry.ci.test.ts",
 ];
 

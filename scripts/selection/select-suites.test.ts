@@ -21,7 +21,7 @@ describe("--since", () => {
   const cases: Readonly<Record<string, readonly string[]>> = {
     "packages/server/test/database.ts": [],
     "packages/server/src/access/dispatch/verify-token.test.ts": [],
-    "packages/server/src/telemetry/deleted-file.ts": ["tracing", "grafana", "monitoring"],
+    "packages/server/src/telemetry/deleted-file.ts": ["grafana", "monitoring"],
     "packages/server/test/kafka.slow.test.ts": ["kafka"],
     "packages/server/test/access/a-keycloak.ts": ["keycloak"],
     "deploy/helm/baton/.helmignore": ["cluster", "image", "manifests"],

@@ -47,10 +47,7 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "engine",
-    tests: [
-      `{${SERVER},${SERVER_TESTS}}/engine/**/*.slow.test.ts`,
-      "test/troubled-workers.slow.test.ts",
-    ],
+    tests: [`${SERVER_TESTS}/engine/*.slow.test.ts`, "test/troubled-workers.slow.test.ts"],
     inputs: [`${SERVER}/{base,db,engine}/**`, MIGRATIONS, `${SDK}/{worker,transport}/**`],
   },
   {
@@ -95,11 +92,7 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "database",
-    tests: [
-      `${SERVER}/db/*.slow.test.ts`,
-      `${SERVER}/db/application/*.slow.test.ts`,
-      "scripts/schema-dump.slow.test.ts",
-    ],
+    tests: [`${SERVER}/db/*.slow.test.ts`, "scripts/schema-dump.slow.test.ts"],
     inputs: [
       `${SERVER}/{db/**,startup/start-database.ts}`,
       MIGRATIONS,
@@ -127,17 +120,13 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "schedules",
-    tests: [
-      `${SERVER_TESTS}/schedules/*.slow.test.ts`,
-      "test/torture/{schedules,clock-changes}.slow.test.ts",
-    ],
+    tests: ["test/torture/{schedules,clock-changes}.slow.test.ts"],
     inputs: [`${SERVER}/schedules/**`, `${SDK}/schedules/**`],
   },
   {
     name: "workflows and functions",
     tests: [
-      `${SERVER_TESTS}/{workflows,triage}/*.slow.test.ts`,
-      `${SERVER_TESTS}/functions/{code-versions,function-commands,function-model,stalled-code,step-limits,unread-messages}.slow.test.ts`,
+      `${SERVER_TESTS}/functions/stalled-code.slow.test.ts`,
       "test/torture/workflows.slow.test.ts",
       "test/repairs/slow-database.slow.test.ts",
     ],
@@ -147,19 +136,6 @@ export const SUITES: readonly Suite[] = [
       `${SDK}/{functions,workflows}/**`,
       "examples/workflows/**",
     ],
-  },
-  {
-    name: "streams and values",
-    tests: [
-      `${SERVER_TESTS}/streams/*.slow.test.ts`,
-      `${SERVER_TESTS}/values/{copies,repairs,transfers,values}.slow.test.ts`,
-    ],
-    inputs: [`{${SERVER},${SERVER}/api,${SDK}}/{streams,values}/**`],
-  },
-  {
-    name: "notifications and webhooks",
-    tests: [`${SERVER_TESTS}/{notifications,webhooks}/*.slow.test.ts`],
-    inputs: [`${SERVER}/{notifications,webhooks}/**`, `${SERVER}/api/*/webhook*`],
   },
   {
     name: "outbox",
@@ -180,18 +156,10 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
-    name: "plugins",
-    tests: [`${SERVER_TESTS}/plugins/*.slow.test.ts`],
-    inputs: [
-      `{${SERVER},${SDK}}/plugins/**`,
-      `${SERVER}/{startup/server-plugins,schedules/*/{tick-gate,pending-ticks}}.ts`,
-    ],
-  },
-  {
     name: "APIs and proxies",
     tests: [
       `${SERVER}/api/**/*.slow.test.ts`,
-      `${SERVER_TESTS}/{long-lived-client,text/*}.slow.test.ts`,
+      `${SERVER_TESTS}/text/*.slow.test.ts`,
       "test/{haproxy,nginx,trusted-proxies}.slow.test.ts",
       "test/network/*.slow.test.ts",
     ],
@@ -205,7 +173,7 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "telemetry",
-    tests: [`${SERVER_TESTS}/tracing.slow.test.ts`, "test/{monitoring,grafana}.slow.test.ts"],
+    tests: ["test/{monitoring,grafana}.slow.test.ts"],
     inputs: [
       `${SERVER}/telemetry/**`,
       "deploy/{grafana,prometheus}/**",
@@ -228,17 +196,8 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
-    name: "built-in tasks",
-    tests: ["packages/tasks/src/**/*.slow.test.ts"],
-    inputs: ["packages/tasks/src/**", `${SDK}/worker/isolate/**`],
-  },
-  {
     name: "compatibility APIs",
-    tests: [
-      `${SERVER}/compat/**/*.slow.test.ts`,
-      `${SERVER_TESTS}/compat/{other-servers,status-listeners}.slow.test.ts`,
-      "test/compat/conductor/{javascript-sdk,synchronous,differential/*}.slow.test.ts",
-    ],
+    tests: ["test/compat/conductor/differential/*.slow.test.ts"],
     inputs: [`${SERVER}/compat/**`],
   },
   {
@@ -438,11 +397,6 @@ export const SUITES: readonly Suite[] = [
       `${SDK}/jobs/**`,
       "python/src/batonq/{tasks,failure_hook}.py",
     ],
-  },
-  {
-    name: "example photo library",
-    tests: ["test/photo-library/*.slow.test.ts"],
-    inputs: ["{examples,test}/photo-library/**", `${SERVER}/engine/changes/**`, `${SDK}/outbox/**`],
   },
   {
     name: "example agent",

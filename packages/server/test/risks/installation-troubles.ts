@@ -8,7 +8,7 @@ import { RISKS, type RiskKind } from "../../src/engine/risks/domain/risks.ts";
 import { until } from "../until.ts";
 import { trouble, type Caused } from "./trouble.ts";
 
-/** Something that has happened, and has no command. engine/risks.slow.test.ts and the tests of brokers cause these. */
+/** Something that has happened, and has no command. engine/risks.ci.test.ts and the tests of brokers cause these. */
 const incident = (kind: RiskKind, subject: string, fields: Caused, namespaceId = "OWN") => [
   trouble([], async ({ client, query }) => {
     await query(

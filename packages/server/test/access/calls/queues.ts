@@ -85,7 +85,7 @@ export const QUEUE_CASES = {
   limitList: {
     shows: [rest("GET /api/v1/limits"), rpc(LimitServiceService.list, nothing)],
   },
-  // Neither namespace has any. step-limits.slow.test.ts tests the isolation.
+  // Neither namespace has any. step-limits.ci.test.ts tests the isolation.
   stepLimitList: {
     same: [rest("GET /api/v1/step-limits"), rpc(LimitServiceService.listSteps, nothing)],
   },
