@@ -149,7 +149,7 @@ export function decideByBooks(
  *
  * @param isHeld the code has come to the step, after an earlier one has run again. Otherwise another failure or winner has led it past the step
  */
-export function decideAtPause(step: string, isHeld: boolean): Decision {
+export function decideAtPause(step: string, isHeld: boolean): Pick<Decision, "step" | "answer"> {
   return { step, answer: isHeld && isUnlock(step) ? "again" : "happened" };
 }
 
