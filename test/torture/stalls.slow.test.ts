@@ -308,8 +308,10 @@ describe("the calls of a handler take effect once", { concurrency: 3 }, () => {
         batch: { size: 1 },
         run: (items: readonly BatchItem<null, null>[]) =>
           inOutage("batch", async () => {
-            await client.enqueue(child, { of: "batch" });
-            for (const item of items) item.succeed(null);
+            for (const item of items) {
+              await client.enqueue(child, { of: "batch" }, { idempotencyKey: item.idempotencyKey });
+              item.succeed(null);
+            }
           }),
       });
       const order = durable({
