@@ -30,6 +30,8 @@ export const ISOLATED: readonly string[] = [
   "packages/tasks/src/import-file.ci.test.ts",
   "packages/tasks/src/load-tasks.ci.test.ts",
   "test/statements/statements.ci.test.ts",
+  // Counts dead rows, which earlier files leave in a reused database.
+  "packages/server/src/engine/background/dispatch/vacuumer.ci.test.ts",
   // Changes a setting of PostgreSQL.
   "packages/server/test/engine/absent-standby.ci.test.ts",
   // These register a tracer.

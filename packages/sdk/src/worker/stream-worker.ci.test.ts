@@ -44,7 +44,7 @@ describe("a worker that connects", () => {
     assert.deepEqual(
       hello.tasks.map(({ name, description, maxAttempts }) => [name, description, maxAttempts]),
       [
-        ["echo", "", 10],
+        ["echo", "", undefined],
         ["resize", "Makes images smaller", 5],
       ],
     );

@@ -7,11 +7,11 @@ export const echo = task({
   name: "pass-on",
   maxAttempts: 1,
   run: (input: unknown, ctx) => {
-    // A chunk is JSON, which has no bytes.
-    const chunk = Buffer.isBuffer(input) ? input.toString("base64") : input;
-    if (JSON.stringify(chunk).length < 100_000) void ctx.stream("inputs").write(chunk);
+    // Chunks and results are JSON, which has no bytes.
+    const json = Buffer.isBuffer(input) ? input.toString("base64") : input;
+    if (JSON.stringify(json).length < 100_000) void ctx.stream("inputs").write(json);
     seen.push(input);
-    return input;
+    return json;
   },
 });
 

@@ -62,7 +62,7 @@ describe("baton search and baton runs", () => {
 
     const step = await baton("step", run.id, "pay");
 
-    assert.match(step, /run-triage\.slow\.test\.ts:\d+[^]*OUTCOME/);
+    assert.match(step, /run-triage\.ci\.test\.ts:\d+[^]*OUTCOME/);
     assert.ok(!step.includes("\u001b"));
     assert.match(await baton("status", run.id), /state +stopping/);
     assert.ok(!(await baton("list", "--activity", "waiting")).includes(run.id));
