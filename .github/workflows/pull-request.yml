@@ -15,7 +15,7 @@ concurrency:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     # The tests install Debian's packages, as root. Without --init, killed processes stay as zombies and look alive.
     container:
       image: python:3.15-bookworm
