@@ -44,6 +44,9 @@ export interface CompatibilityApis {
     readonly serverId: () => string;
     readonly payloadBytesMax: number;
   }) => readonly Method[];
-  /** Wraps the server's watcher of gRPC calls, which also sees the calls that are refused before they reach their method. */
+  /**
+   * Wraps the server's watcher of gRPC calls. A call with a bad token is refused before its method runs, so a watcher that only the methods
+   * had would miss that call.
+   */
   readonly watchGrpcCalls: (options: CompatibilityWatchOptions) => WatchCall | undefined;
 }

@@ -126,6 +126,8 @@ class Link:
 
     def _end_in_time(self) -> None:
         lifetime, attempts, is_open = self._lifetime, self._attempts, self._session.is_open
+        # A server without its database still answers, and can take the outcomes later. A worker
+        # that counted this wait as idle time would stop, and its finished jobs would run again.
         is_reporting = attempts.by_job and (is_open or self._lease.is_in_contact)
         if attempts.running or is_reporting or (is_open and attempts.is_paused):
             self._active_at = now()
