@@ -13,6 +13,7 @@ import { suiteCleanup } from "../suite.ts";
 
 const DENIED = { code: "permission_denied" };
 const steps = { hold: { wait: { signal: "go" } } };
+const RUNNER = { name: "runner", permissions: new Set(["workers:connect"] as const) };
 const RULE = { event: "withdrawn", key: "${payload.n}", runKey: "${input.n}" };
 
 describe("a narrow caller", () => {
@@ -128,14 +129,43 @@ describe("a narrow caller", () => {
     });
     const key = { kind: "key", name: "bill/customer=7" } as const;
     await owner.holdSet(key, {});
-    const caller = { name: "runner", permissions: new Set(["workers:connect"] as const) };
-    const connect = () => aPlayedWorker(engine, { caller, tasks: [{ name: "bill" }] });
+    const connect = () => aPlayedWorker(engine, { caller: RUNNER, tasks: [{ name: "bill" }] });
 
     await connect();
     assert.deepEqual(await limitsOf("bill/"), [["bill", 3]]);
     await owner.holdLift(key);
     await connect();
     assert.deepEqual(await limitsOf("bill/"), []);
+  });
+
+  it("removes an omitted limit whose key was resumed during an earlier deployment", async () => {
+    const own = await aDatabase(cleanup);
+    const key = { kind: "key", name: "bill/customer=7" } as const;
+    let afterReadingPauses: (() => Promise<unknown>) | undefined;
+    const query: Database["query"] = async (statement, name) => {
+      const rows = await own.query(statement, name);
+      const happen = statement.compile().text.includes("split_part(name, '=', 1) as name")
+        ? afterReadingPauses
+        : undefined;
+      if (happen !== undefined) afterReadingPauses = undefined;
+      await happen?.();
+      return rows as never;
+    };
+    const raced = await anEngine({ ...own, query }, cleanup, { access: {} });
+    const { operations } = raced;
+    const connect = () => aPlayedWorker(raced, { caller: RUNNER, tasks: [{ name: "bill" }] });
+    await operations.taskPut({
+      name: "bill",
+      limits: [{ name: "customer", key: "${input.n}", count: 3 }],
+    });
+    await operations.holdSet(key, {});
+
+    afterReadingPauses = () => operations.holdLift(key);
+    await connect();
+    assert.equal(afterReadingPauses, undefined);
+    await connect();
+
+    assert.deepEqual(await operations.limitList(), []);
   });
 
   for (const [task, change] of Object.entries({
@@ -163,6 +193,23 @@ describe("a narrow caller", () => {
       await deploy(second);
       await owner.holdLift(key);
       assert.deepEqual(await deploy(second), [second.count]);
+    });
+
+    it(`replaces a changed limit when a worker connects after the resume: ${task}`, async () => {
+      const name = `${task}-of-worker`;
+      const first = { name: "customer", key: "${input.n}", count: 3 };
+      const second = { ...first, count: 5, ...change };
+      const connect = async () => {
+        await aPlayedWorker(engine, { caller: RUNNER, tasks: [{ name, limits: [second] }] });
+        return (await limitsOf(`${name}/`)).map(([, count]) => count);
+      };
+      const key = { kind: "key", name: `${name}/customer=7` } as const;
+      await owner.taskPut({ name, limits: [first] });
+      await owner.holdSet(key, {});
+
+      assert.deepEqual(await connect(), [3, second.count]);
+      await owner.holdLift(key);
+      assert.deepEqual(await connect(), [second.count]);
     });
   }
 

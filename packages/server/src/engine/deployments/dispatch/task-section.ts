@@ -13,12 +13,11 @@ import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 import { nameCounts, taskDeleteUnused, taskPut } from "../../queues/store/lane.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 import { defineLimits } from "../../limits/dispatch/apply-limits.ts";
-import { limitsOfTask, type Defining } from "../../limits/dispatch/job-limits.ts";
+import { limitsOfTask, type Defined, type Defining } from "../../limits/dispatch/job-limits.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { ManifestSection, Wanted, Written } from "./section.ts";
+import type { ManifestSection, Wanted } from "./section.ts";
 import { show } from "../../../base/names.ts";
 import { inactiveDelete } from "../../limits/store/inactive-limit.ts";
-import { limitList, limitPausedList } from "../../limits/store/job-limit.ts";
 import {
   inactiveDeclarationList,
   inactiveDeclarationPut,
@@ -61,8 +60,14 @@ export function taskSection(
         ),
       );
       // Only a whole manifest is complete. A hello without a manifest does not end an ordered limit by omitting it.
-      await defineTasks(dependencies, scope, tasks, { kept, isComplete: origin === "whole" });
-      const problems = await pausedLeftovers(dependencies, scope, tasks, kept);
+      const isComplete = origin === "whole";
+      const stayed = await defineTasks(dependencies, scope, tasks, { kept, isComplete });
+      const problems = stayed.map(({ name, task: target }) => ({
+        kind: "limit" as const,
+        name,
+        target,
+        message: `The limit ${show(name)} stays as it is, because it has a paused key. Resume that key, and restart a worker.`,
+      }));
       const unfinished = problems.map(({ target }) => target);
       for (const { target, before } of changes) {
         // Only a pruned task is deleted: the manifest lacks it, and its declarations were in force until this election. The task of a function
@@ -98,36 +103,6 @@ function withBorrowedLimits(
     }));
   if (borrowed.length === 0) return task;
   return { ...task, limits: [...(task.limits ?? []), ...borrowed].slice(0, LIMITS_PER_JOB_MAX) };
-}
-
-/**
- * Reports the limits that the code has removed or given another key, but that stayed because they have a paused key. Deleting such a limit
- * would resume the key, and the worker lacks the permission for that.
- */
-async function pausedLeftovers(
-  { db }: TaskSectionDependencies,
-  { namespaceId }: Scope,
-  tasks: readonly TaskDefinition[],
-  kept: ReadonlySet<string>,
-): Promise<NonNullable<Written["problems"]>> {
-  const paused = await limitPausedList(db, namespaceId);
-  if (paused.length === 0) return [];
-  return (await limitList(db, namespaceId)).flatMap(({ name, key, ofTask }) => {
-    const task = tasks.find((one) => one.name === ofTask);
-    if (
-      task === undefined ||
-      kept.has(name) ||
-      !paused.includes(name) ||
-      limitsOfTask(task).some((one) => one.name === name && one.key === key)
-    )
-      return [];
-    return {
-      kind: "limit",
-      name,
-      target: task.name,
-      message: `The limit ${show(name)} stays as it is, because it has a paused key. Resume that key, and restart a worker.`,
-    };
-  });
 }
 
 /** @throws AppError resource_exhausted */
@@ -201,18 +176,20 @@ export async function deleteTask(
   return true;
 }
 
+/** @returns the limits that stayed because of a paused key */
 async function defineTasks(
   dependencies: TaskSectionDependencies,
   scope: Scope,
   tasks: readonly TaskDefinition[],
   defining?: Defining,
-): Promise<void> {
+): Promise<Defined["stayed"]> {
   const { db, lanes, announce } = dependencies;
-  if (tasks.length === 0) return;
+  if (tasks.length === 0) return [];
   const { namespaceId } = scope;
   const names = tasks.map(({ name }) => name);
-  await defineLimits(dependencies, scope, tasks, { ...defining, isElected: true });
+  const stayed = await defineLimits(dependencies, scope, tasks, { ...defining, isElected: true });
   await withRetry(db, () => taskPut(db, namespaceId, tasks));
   await withRetry(db, () => lanes.refreshTasks(namespaceId, names));
   announce({ changedTasks: [{ namespaceId, names }] });
+  return stayed;
 }

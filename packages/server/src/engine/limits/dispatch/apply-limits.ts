@@ -35,7 +35,7 @@ import type { LimitRedriven } from "../../changes/transactions/change-jobs.ts";
 import { NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { countChanged, withinBytes } from "../transactions/permits.ts";
 import { findPositions, takePositions } from "../transactions/fair-positions.ts";
-import type { Defining } from "./job-limits.ts";
+import type { Defined, Defining } from "./job-limits.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 
 /** Jobs that one transaction looks at. */
@@ -85,6 +85,7 @@ export async function applyLimitsOnce(
  * Writes the limits that tasks declare, and applies them to the oldest jobs. With a larger backlog, the lanes of these tasks stay paused
  * until the background loop has finished the first scan.
  *
+ * @returns the limits that stayed because of a paused key
  * @throws AppError invalid_argument, resource_exhausted, unavailable
  */
 export async function defineLimits(
@@ -96,16 +97,17 @@ export async function defineLimits(
   scope: Omit<Scope, "namespace">,
   tasks: readonly TaskDefinition[],
   defining: Defining = {},
-): Promise<void> {
-  const effects = await withRetry(db, () =>
+): Promise<Defined["stayed"]> {
+  const { effects, stayed } = await withRetry(db, () =>
     lanes.limits.define(scope, tasks, { ...defining, announce }),
   );
   announce(effects);
   // No lane was paused, so no job waits for the scan. The background loop runs it, if one is needed.
-  if (effects.isHoldChanged !== true) return;
+  if (effects.isHoldChanged !== true) return stayed;
   // Let submits that began with the former limits commit first, so that the scan finds their jobs before the lanes resume.
   await sleep(store.PAUSED_MS_MIN);
   await withRetry(db, () => applyLimitsOf(scope.namespaceId, db, lanes, announce));
+  return stayed;
 }
 
 /**

@@ -57,6 +57,13 @@ export interface Defining {
   readonly announce?: (effects: Effects) => void;
 }
 
+export interface Defined {
+  /** What to announce. */
+  readonly effects: Effects;
+  /** The limits that were to be removed or replaced, but stayed because they have a paused key that the caller may not resume. */
+  readonly stayed: readonly TaskLimit[];
+}
+
 export class JobLimits {
   readonly #db: Database;
   #limits: ReadonlyMap<number, readonly StoredLimit[]> = new Map();
@@ -103,21 +110,20 @@ export class JobLimits {
    * Makes the stored limits of these tasks match their declarations. If the jobs of a task need other permits, the task's lanes are paused
    * until `applyLimitsOf` or the background loop has updated all its jobs.
    *
-   * @returns what to announce
    * @throws AppError invalid_argument, resource_exhausted
    */
   async define(
     { namespaceId, caller }: Omit<Scope, "namespace">,
     tasks: readonly TaskDefinition[],
     { kept = new Set(), isComplete = false, isElected = false, announce }: Defining = {},
-  ): Promise<Effects> {
+  ): Promise<Defined> {
     const given = tasks.flatMap(limitsOfTask).filter(({ name }) => !kept.has(name));
     const names = new Set(tasks.map(({ name }) => name));
     // Not from the cache: another server may have applied another manifest a moment ago.
     const stored = await limitList(this.#db, namespaceId);
     const known = stored.filter(({ name, ofTask = "" }) => names.has(ofTask) && !kept.has(name));
     // Only an optimisation: most workers declare what is already stored.
-    if (signOf(known) === signOf(given)) return NO_EFFECTS;
+    if (signOf(known) === signOf(given)) return { effects: NO_EFFECTS, stayed: [] };
     const paused = await this.#pausedFor(namespaceId, caller, stored);
     const declared = given.map((limit) =>
       besidePaused(
@@ -132,12 +138,12 @@ export class JobLimits {
       ? declared
       : await this.#keepingOrder(namespaceId, declared, replaced);
     // Deleting a limit would resume its paused keys. If the caller may not resume them, the limit stays although the code omits it.
-    const omitted = paused.filter(
-      ({ name, ofTask = "" }) => names.has(ofTask) && !ordered.some((one) => one.name === name),
-    );
+    const stayed = paused
+      .filter((limit) => known.includes(limit) && !declared.some(({ name }) => name === limit.name))
+      .map((limit) => ({ ...limit, task: limit.ofTask ?? "" }));
     const wanted = [
       ...ordered,
-      ...omitted.map((limit) => ({ ...limit, task: limit.ofTask ?? "" })),
+      ...stayed.filter(({ name }) => !ordered.some((one) => one.name === name)),
     ];
     requireOwnOrders(caller, stored, given);
     requireRoom(stored, names, wanted);
@@ -173,7 +179,7 @@ export class JobLimits {
     const effects: Effects[] = [{ isLimitChanged: true, isHoldChanged: isPaused, dueInMs: 0 }];
     announce?.(mergeEffects(effects));
     for (const id of ids) effects.push(await wakeWaitingJobs(this.#db, id, JOB_LIMIT_MAX));
-    return mergeEffects(effects);
+    return { effects: mergeEffects(effects), stayed };
   }
 
   /** The limits with a paused key that the caller may not resume. */
