@@ -17,12 +17,14 @@ import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
 import { aBlockableWorker, WAIT } from "./a-blockable-worker.ts";
 
-describe("a worker that cannot begin its jobs", { concurrency: true }, () => {
+describe("a worker that cannot begin its jobs", { concurrency: 3 }, () => {
   const baton = new TestedBaton();
 
   async function aProcess(t: TestContext, options: object = {}) {
     const { client, server } = baton;
-    const worker = await aBlockableWorker(t, client, { address: server.address, ...options });
+    // Several of these processes start at the same time, and none is meant to lose its lease for lack of CPU.
+    const usual = { address: server.address, leaseMs: 60_000 };
+    const worker = await aBlockableWorker(t, client, { ...usual, ...options });
     const other = task({ name: worker.name, idempotent: false, run: () => "other worker" });
     return { ...worker, addWorker: () => baton.worker({ tasks: [other] }) };
   }
@@ -136,7 +138,7 @@ describe("a worker that cannot begin its jobs", { concurrency: true }, () => {
       name,
       address: proxy.address,
       credentials: credentials.createInsecure(),
-      leaseMs: 4_000,
+      leaseMs: 16_000,
     };
     await baton.worker({ ...options, tasks: [work] });
     const job = await baton.client.enqueue(name, {});
@@ -152,7 +154,7 @@ describe("a worker that cannot begin its jobs", { concurrency: true }, () => {
   });
 
   it("does not start a job whose deadline has passed while its process was suspended", async (t) => {
-    const { child, enqueue, release } = await aProcess(t, { leaseMs: 60_000 });
+    const { child, enqueue, release } = await aProcess(t);
     child.kill("SIGSTOP");
     const job = await enqueue("late", { deadline: "1s" });
     await sent(job);

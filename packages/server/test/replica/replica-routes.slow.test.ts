@@ -128,10 +128,13 @@ it("sends lists, searches and charts to the standby, and no other call or loop",
   const forbidden =
     /read-only transaction|pg_stat_|last_value|event_horizon|pg_current_|baton\.(credential|role|\w*receipt)\b/;
   const statements = (await readFile(standby.logFile, "utf8")).split(/statement: |execute /);
-  // The probe for warnings asks the standby about its own sessions.
-  const others = statements.filter((text) => !text.includes("as old_snapshot"));
-  assert.equal(
-    others.find((text) => forbidden.test(text)),
-    undefined,
+  const others = statements
+    // The probe for warnings asks the standby about its own sessions.
+    .filter((text) => !text.includes("as old_snapshot"))
+    // The list of a webhook's deliveries decides nothing by a receipt. It only finds the event that it shows.
+    .map((text) => text.replace(/baton\.receipt\s+join baton\.app_event as event/, ""));
+  assert.deepEqual(
+    new Set(others.filter((text) => forbidden.test(text)).map((text) => text.slice(0, 300))),
+    new Set(),
   );
 });
