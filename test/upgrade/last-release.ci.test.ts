@@ -82,8 +82,29 @@ it(`the upgrade from ${commit}`, { skip }, async (t) => {
       release.calls().map(({ value }) => value),
       [0, 1, 0, 1],
     );
+    const tasks = [{ name: "own", taskReferenceName: "own", type: "NOOP" }];
+    const startWorkflowRequest = { workflowDef: { name: "beside", tasks } };
+    const saved = await fetch(`${beside.origin}/api/scheduler/schedules`, {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ name: "inline", cronExpression: "0 0 9 1 1 ?", startWorkflowRequest }),
+    });
+    assert.equal(saved.status, 200);
     await beside.stop();
   });
+
+  await t.test(
+    "keeps its server from taking a schedule's own definition for a saved one",
+    async () => {
+      const countRuns = async () =>
+        (await Array.fromAsync(old.runs.list({ workflow: "beside" }))).length;
+      const before = await countRuns();
+
+      await assert.rejects(old.schedules.run("inline"), /Workflow beside with version 0 not found/);
+
+      assert.equal(await countRuns(), before);
+    },
+  );
 
   await server.stop();
   await sleep(OUTAGE_MS);

@@ -58,11 +58,14 @@ export function putSchedule(
     const replaceStored = async (): Promise<ChangedSchedule> => {
       const stored = await requireLocked(tx, scope, request.name);
       requirePrecondition(precondition, what, stored.row.updated_at.toISOString());
-      const { task, input } = stored.row.target.job;
-      if (!keepsInput || task !== request.job.task) return replace(tx, scope, stored, checked);
+      const { job, run } = stored.row.target;
+      if (job.task !== request.job.task) return replace(tx, scope, stored, checked);
+      // Only the compatibility APIs can state the options of a run. If an edit through another API dropped them, the next tick would start
+      // another version or definition.
       const kept = await checkIn(tx, scope, {
         ...request,
-        job: { ...request.job, input },
+        job: keepsInput ? { ...request.job, input: job.input } : request.job,
+        run: request.run ?? run,
       });
       return replace(tx, scope, stored, kept);
     };

@@ -91,12 +91,21 @@ export function translateSchedule(
     },
     job: { task: `workflow:${start.name}`, input: JSON.stringify(input) },
     run: {
-      version: (start.version ?? 0) > 0 ? Number(start.version) : undefined,
+      version: versionOf(start),
       correlationId: start.correlationId ?? undefined,
     },
     origin: schedule,
   };
   return { kind: "schedule", request };
+}
+
+/** An inline definition gets the number 0, which Baton gives to no version. A lookup by its name then fails, instead of finding the latest one. */
+function versionOf({
+  version,
+  workflowDef,
+}: ConductorSchedule["startWorkflowRequest"]): number | undefined {
+  if (workflowDef !== undefined && workflowDef !== null) return 0;
+  return (version ?? 0) > 0 ? Number(version) : undefined;
 }
 
 function linesOf({
@@ -170,14 +179,17 @@ function cronSchedulesOf(rule: ScheduleRule, usualZoneId: string): readonly obje
 
 const WithStart = z.object({ startWorkflowRequest: Payload });
 
-/** As it was sent. A schedule that another door took has its workflow and its input. */
+/** As it was sent. For a schedule that was saved through another API, it is derived from what the ticks start. */
 export function startRequestOf({ target: { job, run, origin } }: ScheduleView): object {
   const sent = WithStart.safeParse(origin).data?.startWorkflowRequest;
-  const { version, correlationId } = run ?? {};
+  const { version, definition, correlationId, given, jobDefaults } = run ?? {};
   const own = {
     name: workflowOf(job),
-    version,
+    version: version || undefined,
+    workflowDef: memberOf(definition, ["origin"]),
     correlationId,
+    taskToDomain: memberOf(given, ["taskToDomain"]) ?? {},
+    priority: jobDefaults?.priority ?? 0,
     input: asObject(readJson(job.input)),
   };
   return { input: {}, taskToDomain: {}, priority: 0, ...(sent ?? own) };

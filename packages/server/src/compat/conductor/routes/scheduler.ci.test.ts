@@ -71,6 +71,33 @@ describe("schedules of Conductor", () => {
     assert.partialDeepStrictEqual(shown, { startWorkflowRequest });
   });
 
+  it("keeps what only Conductor's API can set when a schedule is edited through another", async () => {
+    const tasks = [{ name: "own", taskReferenceName: "own", type: "NOOP" }];
+    const workflowDef = { name: "report", tasks, outputParameters: { of: "the schedule" } };
+    const startWorkflowRequest = {
+      ...{ workflowDef, correlationId: "c", taskToDomain: { own: "eu" }, priority: 3 },
+    };
+    await door.json("POST", "/scheduler/schedules", schedule("edited", { startWorkflowRequest }));
+    const operations = await door.entrance.enterAs(LOCAL_ADMINISTRATOR, undefined);
+    const edit = (task: string) =>
+      operations.schedulePut({
+        name: "edited",
+        rule: { cron: ["0 9 2 1 *"] },
+        job: { task, input: "{}" },
+      });
+
+    await edit("workflow:report");
+
+    const { jobId } = await operations.scheduleRun("edited");
+    assert.deepEqual((await door.ended(jobId)).output, { of: "the schedule" });
+    assert.partialDeepStrictEqual(await door.json("GET", "/scheduler/schedules/edited"), {
+      cronExpression: "0 0 9 2 1 *",
+      startWorkflowRequest,
+    });
+    assert.equal((await edit("workflow:other")).target.run, undefined);
+    await door.json("DELETE", "/scheduler/schedules/edited");
+  });
+
   it("needs the permission to save workflows for a schedule with a definition of its own", async () => {
     const permissions = new Set(["schedules:change", "runs:start"] as const);
     const caller = await door.entrance.enterAs({ ...LOCAL_ADMINISTRATOR, permissions }, undefined);
