@@ -13,19 +13,29 @@ export type EnforcedSchema =
   /** No value can be shown to fit it. */
   | { readonly kind: "problem"; readonly problem: string };
 
+export type Side = "input" | "output";
+
+/** The members that a schedule or a parent adds to a workflow's input. */
+const ADDED =
+  "^_(startedByScheduler|scheduledTime|executedTime|executionId|schedulerCron|systemMetadata)$";
+
 export type Enforcing = Pick<ConductorWorkflow, "enforceSchema" | "inputSchema" | "outputSchema">;
 
 /** @returns undefined if nothing is checked. As in Conductor, that includes a name that the registry does not have. */
 export async function enforcedSchema(
   definition: Enforcing,
-  side: "input" | "output",
+  side: Side,
   find: FindSchema,
 ): Promise<EnforcedSchema | undefined> {
   const given = definition.enforceSchema === true ? definition[`${side}Schema`] : undefined;
   if (!given) return undefined;
-  if (given.data || given.externalRef || !given.name) return documentOf(given);
+  const isOfStart = side === "input" && "tasks" in definition;
+  if (given.data || given.externalRef || !given.name) return documentOf(given, isOfStart);
   const found = await find(given.name, given.version || undefined);
-  return found && documentOf({ ...SchemaRef.safeParse(found.value).data, version: found.version });
+  return (
+    found &&
+    documentOf({ ...SchemaRef.safeParse(found.value).data, version: found.version }, isOfStart)
+  );
 }
 
 /**
@@ -39,15 +49,28 @@ export function withEnforcement(sent: unknown): unknown {
 
 /** The schema of a workflow's input, if the definition itself contains it. The engine checks it at every start. */
 export function ownInputSchema({ enforceSchema, inputSchema }: Enforcing): object | undefined {
-  const own = enforceSchema === true && inputSchema ? documentOf(inputSchema) : undefined;
+  const own = enforceSchema === true && inputSchema ? documentOf(inputSchema, true) : undefined;
   return own?.kind === "schema" ? own.data : undefined;
 }
 
-function documentOf({ name, version, type, data, externalRef }: SchemaRef): EnforcedSchema {
+/** @param isOfStart it is the schema of a workflow's input */
+function documentOf(
+  { name, version, type, data, externalRef }: SchemaRef,
+  isOfStart: boolean,
+): EnforcedSchema {
   const title = `${name ?? ""}:${version ?? 0}`;
   if (type && type !== "JSON")
     return { kind: "problem", problem: `Unsupported schema type ${type}` };
-  if (data) return { kind: "schema", title, data };
+  if (data) return { kind: "schema", title, data: isOfStart ? allowingAdded(data) : data };
   const problem = `Schema ${title} has no data${externalRef ? ", and externalRef is not supported" : ""}.`;
   return { kind: "problem", problem };
+}
+
+/** A schema that restricts unknown members would otherwise refuse every tick of a schedule, for members that its author has not sent. */
+function allowingAdded(schema: object): object {
+  if (!("additionalProperties" in schema || "unevaluatedProperties" in schema)) return schema;
+  const patterns = "patternProperties" in schema ? schema.patternProperties : {};
+  return isJsonObject(patterns)
+    ? { ...schema, patternProperties: { ...patterns, [ADDED]: true } }
+    : schema;
 }

@@ -35,18 +35,24 @@ export function unsupportedOfTask(definition: unknown, place = ""): readonly Spe
 
 /** @param registered without it, the limits of tasks are not checked */
 export function unsupportedOfWorkflow(
-  { tasks }: ConductorWorkflow,
+  { tasks }: { readonly tasks: readonly ConductorTask[] },
   registered: Registered | undefined,
 ): readonly SpecProblem[] {
-  return allTasks(tasks).flatMap((task) => {
+  return nestedTasks(tasks).flatMap((task) => {
     const place = `${task.taskReferenceName}.`;
-    const inner = ConductorWorkflow.safeParse(task.subWorkflowParam?.workflowDefinition).data;
     return [
       ...unsupportedOfTask(task.taskDefinition, `${place}taskDefinition.`),
       ...(task.type === "SWITCH" ? unsupportedEvaluator(task, place) : []),
       ...(registered ? unsupportedLimits(task, registered(task.name ?? "")) : []),
-      ...(inner ? unsupportedOfWorkflow(inner, registered) : []),
     ];
+  });
+}
+
+/** With those of inline sub-workflows. */
+export function nestedTasks(tasks: readonly ConductorTask[]): readonly ConductorTask[] {
+  return allTasks(tasks).flatMap((task) => {
+    const inner = ConductorWorkflow.safeParse(task.subWorkflowParam?.workflowDefinition).data;
+    return [task, ...nestedTasks(inner?.tasks ?? [])];
   });
 }
 

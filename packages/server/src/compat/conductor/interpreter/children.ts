@@ -16,6 +16,7 @@ import { asPayload, resolve } from "./resolve.ts";
 import { sealOf } from "./secrets.ts";
 import type { Payload } from "./task-list.ts";
 import { shownReference, type Status, type Task } from "./task.ts";
+import { refuseUnsupportedWorkflow } from "./unsupported.ts";
 
 export interface StartRequest {
   readonly name: unknown;
@@ -59,6 +60,7 @@ export async function childInput(
   const given = await resolve(execution, isReference ? parameters : others, {
     isForeign: fork !== undefined,
   });
+  if (isReference) await refuseUnsupportedWorkflow(execution, given["workflowDefinition"]);
   const parsed = isReference ? undefined : ConductorWorkflow.safeParse(inline).data;
   const definition =
     (isReference ? given["workflowDefinition"] : parsed && shownWorkflow(parsed)) ?? inline ?? null;
@@ -120,6 +122,7 @@ export async function startWorkflow(execution: Execution, task: Task): Promise<v
     });
   }
   const { name, workflowDef: definition, input, taskToDomain, ...others } = asPayload(given);
+  await refuseUnsupportedWorkflow(execution, definition);
   const hasDomains = Object.keys(asPayload(taskToDomain)).length > 0;
   const { version, priority, correlationId } = others;
   const started = await startExecution(execution, execution.placeOf(task), {

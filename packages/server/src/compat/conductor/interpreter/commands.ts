@@ -1,8 +1,10 @@
 /** What Conductor's API asks of an execution beyond Baton's own repairs. */
+import { readJson } from "../../../base/json/exact-json.ts";
 import { RefusedChange, UnchangedRun } from "../../../workflows/runs/domain/decision.ts";
 import type { Execution } from "./execution.ts";
 import { finish } from "./finish.ts";
 import { expectChild, reopen, rerun, restart } from "./repairs.ts";
+import { schemaProblem } from "./schemas.ts";
 import { skipAhead } from "./skips.ts";
 import type { Payload } from "./task-list.ts";
 import { hasEnded, type Status, type Task } from "./task.ts";
@@ -100,7 +102,12 @@ export function endFromOutside(
   else execution.stop(task, end);
 }
 
-async function replaceStart({ host }: Execution, { input, correlationId }: Start): Promise<void> {
+/** @throws RefusedChange */
+async function replaceStart(execution: Execution, { input, correlationId }: Start): Promise<void> {
+  const { host, tasks } = execution;
+  const problem =
+    input && (await schemaProblem(execution, tasks.workflow, "input", () => readJson(input)));
+  if (problem) throw new RefusedChange(`Cannot rerun with this workflowInput. ${problem}`);
   if (input !== undefined || correlationId !== undefined)
     await host.replaceStart({ input, correlationId });
 }

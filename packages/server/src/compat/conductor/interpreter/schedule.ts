@@ -20,6 +20,7 @@ import {
   type Path,
   type Task,
 } from "./task.ts";
+import { refuseUnsupportedTasks } from "./unsupported.ts";
 
 const OTHER_SYSTEM_TYPES: ReadonlySet<string> = new Set([
   ...["SUB_WORKFLOW", "START_WORKFLOW", "WAIT", "HUMAN", "HTTP", "EVENT"],
@@ -189,6 +190,7 @@ export class Schedule {
       return this.at(joinPlace);
     }
     const branches = this.#branches(task, definition, input);
+    await refuseUnsupportedTasks(this.#execution, branches);
     const forkedTasks = branches.map((one) => one.taskReferenceName);
     this.#add(fork, { forkedTasks, forkedTaskDefs: branches, ...input });
     tasks.forked.set(keyOf(path), branches);

@@ -101,6 +101,63 @@ describe("the schemas of Conductor's definitions", () => {
     assert.deepEqual(await statuses(id), ["COMPLETED", REFUSED, "COMPLETED"]);
   });
 
+  for (const source of ["own", "registered"]) {
+    it(`refuse a rerun whose workflowInput does not fit the workflow's ${source} schema`, async () => {
+      const name = `rerun-${source}`;
+      await door.json("POST", "/schema", { ...NEEDS_ID, name });
+      const inputSchema = source === "own" ? NEEDS_ID : { name };
+      const tasks = [aTask("nothing", { type: "NOOP" })];
+      await door.json("POST", "/metadata/workflow", { name, tasks, inputSchema });
+      const { text: id } = await door.call("POST", `/workflow/${name}`, { id: 1 });
+      const first = await door.ended(id);
+      const rerun = (body: object) => door.call("POST", `/workflow/${id}/rerun`, body);
+
+      for (const reRunFromTaskId of [undefined, first.tasks[0]?.taskId]) {
+        const { status, text } = await rerun({ reRunFromTaskId, workflowInput: { other: 2 } });
+        assert.equal(status, 409);
+        assert.match(text, /input\.id is required/);
+      }
+
+      assert.deepEqual(await door.ended(id), first);
+      assert.equal((await rerun({ workflowInput: { id: 2 } })).status, 200);
+      assert.partialDeepStrictEqual(await door.ended(id), {
+        status: "COMPLETED",
+        input: { id: 2 },
+      });
+    });
+
+    it(`allow the members that a schedule adds to the input, in a strict ${source} schema`, async () => {
+      const name = `strict-${source}`;
+      const data = { properties: { id: {} }, additionalProperties: false };
+      await door.json("POST", "/schema", { name, type: "JSON", data });
+      const inputSchema = source === "own" ? { data } : { name };
+      const tasks = [aTask("nothing", { type: "NOOP" })];
+      await door.json("POST", "/metadata/workflow", { name, tasks, inputSchema });
+      const startWorkflowRequest = { name, input: { id: 1 } };
+      const cronExpression = "0 0 9 1 1 ?";
+      await door.json("POST", "/scheduler/schedules", {
+        name,
+        cronExpression,
+        startWorkflowRequest,
+      });
+
+      const { jobId } = await door.operations.scheduleRun(name);
+
+      assert.deepEqual(await statuses(jobId), ["COMPLETED", "COMPLETED"]);
+      assert.equal((await door.call("POST", `/workflow/${name}`, { _other: 1 })).status, 400);
+    });
+  }
+
+  it("allow the member that a parent adds to the input of an inline sub-workflow", async () => {
+    const inputSchema = { data: { properties: { id: {} }, additionalProperties: false } };
+
+    const id = await door.start([
+      aTask("sub", { ...child({ inputSchema }), inputParameters: { id: 1 } }),
+    ]);
+
+    assert.deepEqual(await statuses(id), ["COMPLETED", "COMPLETED"]);
+  });
+
   it("do not judge a reference to a secret by the rules for its value", async () => {
     await door.text("PUT", "/secrets/pin", "1234");
     const data = { properties: { pin: { type: "string", maxLength: 4 } } };

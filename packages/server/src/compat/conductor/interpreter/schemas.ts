@@ -1,10 +1,8 @@
 /** Checks the inputs and outputs of tasks and executions against the schemas of their definitions. */
-import { enforcedSchema, type Enforcing } from "../domain/enforced-schema.ts";
+import { enforcedSchema, type Enforcing, type Side } from "../domain/enforced-schema.ts";
 import type { Execution } from "./execution.ts";
 import { jobInput } from "./secrets.ts";
 import { isOperator, type Task } from "./task.ts";
-
-type Side = "input" | "output";
 
 /** Ends a task whose input does not fit, before it has any work. A retry would have the same input. @returns whether it has ended */
 export async function refuseInput(execution: Execution, task: Task): Promise<boolean> {

@@ -7,6 +7,7 @@ import { before, describe, it } from "node:test";
 
 import {
   aConductorDoor,
+  aDynamicFork,
   aTask,
   type ConductorDoor,
 } from "../../../../test/compat/a-conductor-door.ts";
@@ -221,6 +222,33 @@ describe("the fields of Conductor's definitions", () => {
     await door.json("POST", "/metadata/taskdefs", [{ name: "slow", ...limited.taskDefinition }]);
 
     await door.json("POST", ...aWorkflow("limited", { name: "slow", ...limited }));
+  });
+
+  it("fail an execution whose data bring them along, unless the registered task has the limit", async () => {
+    const work = (name: string) => aTask(name, { type: "NOOP", ...limited });
+    const ways = (name: string): readonly (readonly object[])[] => {
+      const definition = { name: "inner", tasks: [work(name)] };
+      const variable = aTask("set", { type: "SET_VARIABLE", inputParameters: { definition } });
+      const subWorkflowParam = {
+        name: "inner",
+        workflowDefinition: "${workflow.variables.definition}",
+      };
+      const inputParameters = { startWorkflow: { name: "inner", workflowDef: definition } };
+      return [
+        aDynamicFork([work(name)]),
+        [variable, aTask("sub", { type: "SUB_WORKFLOW", subWorkflowParam })],
+        [aTask("start", { type: "START_WORKFLOW", inputParameters })],
+      ];
+    };
+    await door.json("POST", "/metadata/taskdefs", [{ name: "known", ...limited.taskDefinition }]);
+
+    for (const tasks of ways("unknown")) {
+      const { status, reasonForIncompletion } = await door.ended(await door.start(tasks));
+      assert.equal(status, "FAILED");
+      assert.match(reasonForIncompletion ?? "", /concurrentExecLimit is not supported/);
+    }
+    for (const tasks of ways("known"))
+      assert.equal((await door.ended(await door.start(tasks))).status, "COMPLETED");
   });
 
   it("are refused for an evaluator or an action that Baton lacks", async () => {
