@@ -38,17 +38,19 @@ export async function runTorture(flags: TortureFlags): Promise<void> {
     installations === undefined
       ? openTortureSite(address)
       : inTemporaryPlace((place) => openInstallations(place, installations));
-  let isInterrupted = false;
+  // The process ends soon after this function has returned, so the function must wait for the stop.
+  let interruption: Promise<void> | undefined;
   // Before the site is open: its processes and its disk would outlive a command that a signal ends during the start.
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     process.once(signal, () => {
       note("Stopping the cluster …");
-      isInterrupted = true;
-      void opening.then((site) => site.stop(false)).finally(() => process.exit(EXIT.interrupted));
+      interruption = opening
+        .then((site) => site.stop(false))
+        .finally(() => process.exit(EXIT.interrupted));
     });
   }
   const site = await opening;
-  if (isInterrupted) return;
+  await interruption;
   const journals = new JournalReader(site.journals);
   let isGood = false;
   try {
@@ -68,6 +70,7 @@ export async function runTorture(flags: TortureFlags): Promise<void> {
       success: `Nothing was lost or duplicated, ${also}.`,
     });
   } finally {
+    await interruption;
     journals.close();
     await site.stop(!isGood);
   }
