@@ -4,6 +4,7 @@ import { it, type TestContext } from "node:test";
 
 import { haproxyProgram } from "../../packages/torture/src/herd/haproxy.ts";
 import { runCli } from "../../packages/server/test/cli.ts";
+import { installPackage } from "../../packages/server/test/install-package.ts";
 import { sized, TORTURE_SEED } from "../../packages/server/test/seed.ts";
 
 export const BUSY_FAULTS: readonly string[] = [
@@ -18,7 +19,9 @@ export const BUSY_FAULTS: readonly string[] = [
 export const ONCE: readonly string[] = ["--overlap=1", "--duration=10s", "--rate=10"];
 
 export function lacksProgramFor(fault: string): string | false {
-  return fault.includes("HAProxy") && haproxyProgram() === undefined && "haproxy is not installed";
+  if (!fault.includes("HAProxy")) return false;
+  if (haproxyProgram() === undefined) installPackage("haproxy");
+  return haproxyProgram() === undefined && "haproxy is not installed";
 }
 
 /** @param prepare returns the environment that names the program */

@@ -32,7 +32,6 @@ const TASK_DEFINITION = {
   ownerEmail: "a@example.com",
   inputKeys: ["a"],
   inputTemplate: { a: "b" },
-  isolationGroupId: "g",
 };
 const EXECUTION = {
   name: "rich",
