@@ -15,12 +15,14 @@ import {
   lacksBroker,
 } from "../../packages/server/test/compat/brokers.ts";
 import { aStage } from "../stage.ts";
-import { aSmallSite, dense, MIB, PAYLOAD_BYTES, times } from "./small-heap.ts";
+import { aSmallSite, dense, MIB, PAYLOAD_BYTES, smallHeapBytes, times } from "./small-heap.ts";
 
 type Site = Awaited<ReturnType<typeof aSmallSite>>;
 
 const BACKLOG = 12;
 const LARGEST = Buffer.from(dense(PAYLOAD_BYTES));
+/** A server keeps a refused message of up to a tenth of its heap limit. */
+const LARGEST_KEPT_BYTES = Math.floor(smallHeapBytes() / 10) - MIB;
 const noKafka = await kafkaMissing();
 
 async function handle({ post }: Site, event: string): Promise<void> {
@@ -63,7 +65,7 @@ describe("a server with 512 MiB takes a backlog of the largest messages", () => 
     stage.after(() => connection.close());
     const channel = await connection.createConfirmChannel();
     await channel.assertQueue("rows");
-    const larger = [69, 127].map((size) => Buffer.from(dense(size * MIB)));
+    const larger = [LARGEST_KEPT_BYTES, 127 * MIB].map((bytes) => Buffer.from(dense(bytes)));
     for (const body of [...larger, ...times(BACKLOG, () => LARGEST)])
       channel.sendToQueue("rows", body);
     await channel.waitForConfirms();
@@ -151,7 +153,7 @@ describe("a server with 512 MiB takes a backlog of the largest messages", () => 
       times(240_000, () => Buffer.from("1")),
     );
     for (const value of [
-      Buffer.alloc(69 * MIB, "x"),
+      Buffer.alloc(LARGEST_KEPT_BYTES, "x"),
       ...times(3, () => Buffer.alloc(100 * MIB)),
       event,
     ])

@@ -1,5 +1,6 @@
 /** Processes with the heap that the manual asks for, and the shapes of JSON that take most of it. */
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -21,6 +22,12 @@ export const MIB = 1024 * 1024;
 export const PAYLOAD_BYTES = MIB - 1_000;
 export const WAIT = { timeoutMs: 300_000 };
 const SMALL_HEAP = { NODE_OPTIONS: "--max-old-space-size=512" };
+
+/** The heap limit of those processes. It includes the young generation, whose size depends on Node's version and the machine. */
+export function smallHeapBytes(): number {
+  const words = ["--print", "v8.getHeapStatistics().heap_size_limit"];
+  return Number(execFileSync(process.execPath, words, { env: SMALL_HEAP, encoding: "utf8" }));
+}
 
 /** The most objects. */
 export function dense(bytes: number): string {
