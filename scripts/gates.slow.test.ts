@@ -330,7 +330,7 @@ it("compiles the server without compat/ once main.ts omits it", async () => {
       text
         .replace('import("./compat/apis.ts")', "{ COMPATIBILITY_APIS: undefined }")
         .replaceAll(
-          /^.*(\/compat\/|startEventHandlers|handlerSource|queueHandlers|publishersOf|conductorTranslations).*\n/gm,
+          /^.*(\/compat\/|startEventHandlers|handlerSource|queueHandlers|publishersOf|conductorTranslations|platformMessages).*\n/gm,
           "",
         ),
   });
@@ -363,8 +363,9 @@ proves(theGate("generated code"), {
     says: /sdk\/src\/gen\/baton\/v1\/job\.ts differs/,
   },
   "a missing file": {
-    files: { [`${GENERATED}/admin.ts`]: undefined },
-    says: /sdk\/src\/gen\/baton\/v1\/admin\.ts is missing/,
+    // Some generators import the generated files of the TypeScript SDK, and would crash without one of those.
+    files: { "python/src/batonq/gen/options.py": undefined },
+    says: /batonq\/gen\/options\.py is missing/,
   },
   "a dependency that the root lacks": {
     files: {

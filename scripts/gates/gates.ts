@@ -14,6 +14,7 @@ const PYTHON = ["node", "scripts/python-check.ts"] as const;
 
 /** The gates of `npm run verify`, slow ones first. gates.slow.test.ts breaks each of them once. */
 export const GATES = [
+  { name: "docs", command: ["node", "--conditions=source", "scripts/docs-check.ts"] },
   {
     name: "contracts",
     command: ["node", "--conditions=source", "scripts/contracts.ts", "--check"],
@@ -29,7 +30,6 @@ export const GATES = [
   { name: "types", command: ["tsc", "--noEmit", "-p", "."] },
   { name: "types of the dashboard", command: ["tsc", "--noEmit", "-p", "packages/dashboard"] },
   { name: "generated code", command: ["node", "--conditions=source", "scripts/gen.ts", "--check"] },
-  { name: "docs", command: ["node", "--conditions=source", "scripts/docs-check.ts"] },
   { name: "house rules", command: ["node", "scripts/house-check.ts"] },
   { name: "lock file", command: ["node", "scripts/lock.ts", "--check"] },
   { name: "format", command: ["oxfmt", "--check", "."] },
