@@ -626,7 +626,7 @@ proves(
         [`${SERVER}/engine/jobs/domain/job.ts`]: (text) =>
           text.replace('dead: ["queued"],', "dead: [],"),
       },
-      says: /concepts\.md: state-diagram is not what/,
+      says: /job-reference\.md: state-diagram is not what/,
     },
   },
   { files: withoutExamples },

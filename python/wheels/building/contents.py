@@ -22,9 +22,11 @@ _NPM = {
 _WORKSPACES = ("packages/sdk", "packages/tasks", "packages/server", "packages/torture")
 _LARGE_LIBRARIES = ("node_modules/@duckdb/node-api", "node_modules/sharp")
 _UNUSED = re.compile(
-    r"\.(map|d\.[cm]?ts)$"
+    # PyPI takes at most 100 MiB, and Node and PostgreSQL need most of that.
+    r"\.(map|[cm]?ts|tsbuildinfo)$|/(CHANGELOG|CHANGES|HISTORY|History)\.md$"
+    r"|node_modules/(@[^/]+/)?[^@/]+/(tests?|docs|examples?|benchmarks?)/"
     # Builds for other runtimes and for bundlers.
-    r"|\.bare$|/jq-wasm/dist/inline\."
+    r"|\.bare$|/jq-wasm/dist/inline\.|\.min\.js$|/protobufjs/dist/"
     # Its install script has made this copy of @esbuild's program.
     r"|/esbuild/bin/"
     # What C programs link to, and extensions that need libraries of the system.
