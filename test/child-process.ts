@@ -8,6 +8,7 @@ import { once } from "node:events";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import path from "node:path";
 
+import { compileCacheDirectory } from "../packages/server/src/cli/run/compile-cache.ts";
 import { Mailbox } from "./mailbox.ts";
 
 /** Enough to see why it ended. */
@@ -42,7 +43,11 @@ export function startProgram(options: ProgramOptions): RunningProgram {
   const log = openSync(options.logFile, "a");
   const child = fork(options.program, options.arguments, {
     execArgv: ["--conditions=source"],
-    env: { ...basicEnvironment(), ...options.environment },
+    env: {
+      ...basicEnvironment(),
+      NODE_COMPILE_CACHE: compileCacheDirectory(options.arguments?.[0]),
+      ...options.environment,
+    },
     stdio: ["ignore", log, log, "ipc"],
   });
   closeSync(log);
@@ -75,7 +80,7 @@ function isRunning(child: ChildProcess): boolean {
 }
 
 function basicEnvironment(): Record<string, string> {
-  const names = ["PATH", "HOME", "TMPDIR", "LANG", "NODE_COMPILE_CACHE"];
+  const names = ["PATH", "HOME", "TMPDIR", "LANG"];
   return Object.fromEntries(
     names.flatMap((name) => {
       const value = process.env[name];

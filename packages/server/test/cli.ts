@@ -8,6 +8,7 @@ import type { TestContext } from "node:test";
 
 import { pino } from "pino";
 
+import { compileCacheDirectory } from "../src/cli/run/compile-cache.ts";
 import { readConfig } from "../src/config/config.ts";
 import { startServer } from "../src/main.ts";
 import { aDatabaseConnection, databaseUrl } from "./database.ts";
@@ -48,7 +49,11 @@ export function startCli(
 ): CliProcess {
   const child = spawn(process.execPath, ["--conditions=source", BATON, ...args], {
     cwd: options.cwd,
-    env: { ...cleanEnvironment(), ...options.env },
+    env: {
+      ...cleanEnvironment(),
+      NODE_COMPILE_CACHE: compileCacheDirectory(args[0]),
+      ...options.env,
+    },
     stdio: ["pipe", "pipe", "pipe", "ipc"],
   });
   t.after(async () => {

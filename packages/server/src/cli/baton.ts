@@ -10,7 +10,7 @@ import { nodeVersionProblem } from "../base/node/node-version.ts";
 let command = "";
 const problem = nodeVersionProblem(process.versions.node);
 if (problem === undefined) {
-  module.enableCompileCache(compileCacheDirectory());
+  module.enableCompileCache(compileCacheDirectory(process.argv[2]));
   // An application waits for this start, which needs no parser of commands.
   if (process.argv.slice(2).join() === "embed" && !process.stdin.isTTY)
     process.exit(await (await import("./run/run-embedded.ts")).runEmbedded());
