@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 const PATTERN = "{test,scripts,packages/*/test,packages/*/src,bench/src}/**/*.test.ts";
 
-/** `npm test` runs the first, `.ci/run` the first two, and `.ci/run --all` all three. */
+/** `npm test` runs the first, `.ci/run` the first two and a shard of the third, and `.ci/run --all` all three. */
 export const TIERS = ["fast", "ci", "slow"] as const;
 export type Tier = (typeof TIERS)[number];
 

@@ -12,7 +12,7 @@ const PROCESSES_AT_ONCE = Math.min(availableParallelism() + 1, 8);
 /** A shared process runs much code briefly: the top tier of the compiler does not pay off, and a small heap is collected too often. */
 const SHARED_FLAGS = ["--max-opt=2", "--min-semi-space-size=16", "--initial-old-space-size=768"];
 /** A hung test must not hold a build for ever, and a busy machine must not fail one. */
-const TIMEOUTS_MS = { sharedTest: 10 * 60_000, isolatedTest: 40 * 60_000, process: 60 * 60_000 };
+const TIMEOUTS_MS = { sharedTest: 10 * 60_000, isolatedTest: 60 * 60_000, process: 65 * 60_000 };
 
 export interface PoolOptions {
   readonly root: string;

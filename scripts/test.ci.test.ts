@@ -93,3 +93,17 @@ it("fails for a path that matches no file", async () => {
     output: "No test file matches zz-none.\n",
   });
 });
+
+it("adds each slow file to the CI tier in exactly one of the shards", async () => {
+  const list = async (...args: readonly string[]) =>
+    (await npmTest("--list", ...args)).output.trim().split("\n");
+  const [ci, slow] = [await list("--ci"), await list("--slow")];
+
+  const runs = [await list("--ci", "--slow-shard=1/2"), await list("--ci", "--slow-shard=2/2")];
+
+  assert.deepEqual(runs.flat().toSorted(), [...ci, ...ci, ...slow].toSorted());
+  assert.deepEqual(
+    runs[0]?.filter((line) => !ci.includes(line)),
+    await list("--slow", "--shard=1/2"),
+  );
+});

@@ -30,6 +30,7 @@ interface Flags {
   readonly all?: boolean;
   readonly since?: string;
   readonly shard?: Shard;
+  readonly slowShard?: Shard;
   readonly list?: boolean;
   readonly long?: boolean;
   readonly rounds: number;
@@ -48,6 +49,7 @@ const command = new Command("npm test --")
   .addOption(new Option("--torture").implies({ all: true }).hideHelp())
   .option("--since <revision>", "all tiers, but only the slow files whose inputs have changed")
   .option("--shard <number/count>", "one of several equal parts, such as 2/8", parseShard)
+  .option("--slow-shard <number/count>", "also that part of the slow tier", parseShard)
   .option("--list", "print each file after its group, and run nothing")
   .option("--long", "the tests with generated inputs, with a new seed in each round")
   .option("--rounds <count>", "rounds of --long", Number, 10)
@@ -100,8 +102,12 @@ function chooseTiers({ all, long, since, ...flags }: Flags): readonly Tier[] {
 }
 
 async function chooseFiles(): Promise<readonly string[]> {
-  const ofTiers = testFiles(ROOT)
-    .filter((file) => chooseTiers(options).includes(tierOf(file)))
+  const all = testFiles(ROOT);
+  const slow = groupsOf(all.filter((file) => tierOf(file) === "slow"));
+  const ofShard = options.slowShard ? shardOf(slow, options.slowShard) : [];
+  const added = new Set(ofShard.flatMap(({ files }) => files));
+  const ofTiers = all
+    .filter((file) => chooseTiers(options).includes(tierOf(file)) || added.has(file))
     .filter((file) => options.long !== true || isSeeded(ROOT, file));
   const matching = (part: string): readonly string[] => {
     const found = ofTiers.filter((file) => file.includes(part) || groupNameOf(file) === part);
@@ -113,7 +119,9 @@ async function chooseFiles(): Promise<readonly string[]> {
     command.error(String(error)),
   );
   const affected = readSuites(ROOT)(changed);
-  return files.filter((file) => tierOf(file) !== "slow" || affected.includes(file));
+  return files.filter(
+    (file) => tierOf(file) !== "slow" || affected.includes(file) || added.has(file),
+  );
 }
 
 async function runWithPostgres(): Promise<number> {

@@ -17,13 +17,14 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     # The tests install Debian's packages, as root. Without --init, killed processes stay as zombies and look alive.
+    # Privileged, because slow tests run Podman, mount disks and make network namespaces.
     container:
       image: python:3.15-bookworm
-      options: --init --shm-size=2g
+      options: --init --shm-size=2g --privileged
     steps:
       - uses: actions/checkout@v7
         with:
-          # The upgrade tests build each release from the history.
+          # The upgrade tests build releases from the history, and its length chooses the shard of the slow tier.
           fetch-depth: 0
       - uses: ./.github/actions/prepare
       - run: .ci/run

@@ -25,7 +25,7 @@ describe("--since", () => {
     "packages/server/test/kafka.slow.test.ts": ["kafka"],
     "packages/server/test/access/a-keycloak.ts": ["keycloak"],
     "deploy/helm/baton/.helmignore": ["cluster", "image", "manifests"],
-    "package.json": ["bundled-worker", "git-url", "light", "other-tools"],
+    "package.json": ["bundled-worker", "git-url", "light", "other-tools", "tarballs"],
     "scripts/prepare-root.mjs": [
       "image",
       "manifests",
@@ -33,6 +33,7 @@ describe("--since", () => {
       "git-url",
       "light",
       "other-tools",
+      "tarballs",
       "wheels",
     ],
     "node_modules/openid-client": ["keycloak"],

@@ -14,9 +14,18 @@ runs:
       with:
         init-shell: none
         generate-run-shell: false
+    - uses: actions/setup-java@v6
+      with:
+        distribution: temurin
+        java-version: 25
+    - name: Install Maven
+      shell: bash
+      run: |
+        curl --fail --silent --show-error https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.10.3/apache-maven-3.10.3-bin.tar.gz | tar -xz -C /opt
+        ln -s /opt/apache-maven-3.10.3/bin/mvn /usr/local/bin/
     - name: Trust the checkout, which belongs to the runner's account
       shell: bash
       run: git config --system --add safe.directory '*'
-    - name: Update the package lists
+    - name: Install PostgreSQL 15 and iproute2
       shell: bash
-      run: apt-get update
+      run: apt-get update && apt-get install --yes --no-install-recommends postgresql-15 iproute2
