@@ -72,9 +72,9 @@ export async function tryImage(project: Project, image: string): Promise<void> {
   const id = await run(project, "podman", "pull", "--quiet", image);
   const name = `baton-${randomUUID()}`;
   await using programs = new AsyncDisposableStack();
-  await addressesOf(
-    start(programs, project, `podman run --rm --network=none --name=${name} ${id} dev`).stderr,
-  );
+  // The image has no default for its data directory.
+  const flags = `--rm --network=none --name=${name} --env=BATON_DATA_DIRECTORY=/tmp/baton`;
+  await addressesOf(start(programs, project, `podman run ${flags} ${id} dev`).stderr);
   assert.match(await run(project, "podman", "exec", name, "sh", "-c", ECHO), /world/);
 }
 
