@@ -47,16 +47,8 @@ async function upgrade(t: TestContext, commit: ReleaseCommit): Promise<void> {
   // A rolling deployment starts the new replica first. With one seat, that replica would forward to the old one.
   for (const serversMax of [2, 1]) {
     const beside = embed(stage, TODAY, databaseUrl(connection), serversMax);
-    if (commit === LAST_RELEASE.commit) {
-      const replica = await beside;
-      const run = await replica.runs.start("echo", serversMax);
-      await old.runs.signal(run.id, { name: "say", payload: "old" });
-      assert.deepEqual(await run.result(WAIT), [serversMax, "old"]);
-      await replica.stop();
-    } else {
-      const message = /embeds Baton, stop all its replicas/;
-      await assert.rejects(beside, { code: "schema_too_old", message });
-    }
+    const message = /embeds Baton, stop all its replicas/;
+    await assert.rejects(beside, { code: "schema_too_old", message });
   }
   await old.stop();
   await tx.query("commit");

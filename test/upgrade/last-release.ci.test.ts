@@ -1,4 +1,4 @@
-/** The rolling upgrade, with the real servers and SDKs of the last release. */
+/** The upgrade procedure, with the real servers and SDKs of the last release. */
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -6,8 +6,6 @@ import path from "node:path";
 import { it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-
-import * as today from "@baton/sdk";
 
 import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
 import { LAST_RELEASE, missingHistory } from "../../scripts/revisions.ts";
@@ -61,50 +59,11 @@ it(`the upgrade from ${commit}`, { skip }, async (t) => {
     return stdout.trim();
   };
 
-  await t.test("lets servers of both releases share their work", async () => {
-    const beside = await release.server(settings, TODAY);
-    const clients = [old, release.client({ address: beside.address }, today)];
-    await old.tasks.put({ name: "step" });
-    const steps = { one: { task: "step", input: { of: "beside", value: "${input}" } } };
-    await old.workflows.put({ name: "beside", steps, output: "${one.output.value}" });
+  await t.test("waits for its servers to stop, and leaves them working", async () => {
+    await assert.rejects(release.server(settings, TODAY), /schema_too_old|stop all/i);
 
-    for (const [tree, { address }] of [
-      [release.directory, server],
-      [TODAY, beside],
-    ] as const) {
-      const worker = release.workerOf(tree, { BATON_ADDRESS: address });
-      for (const [index, { runs }] of clients.entries())
-        assert.equal(await (await runs.start("beside", index)).result(WAIT), index);
-      await worker.end("SIGTERM");
-    }
-
-    assert.deepEqual(
-      release.calls().map(({ value }) => value),
-      [0, 1, 0, 1],
-    );
-    const tasks = [{ name: "own", taskReferenceName: "own", type: "NOOP" }];
-    const startWorkflowRequest = { workflowDef: { name: "beside", tasks } };
-    const saved = await fetch(`${beside.origin}/api/scheduler/schedules`, {
-      method: "POST",
-      headers: { "content-type": "application/json" },
-      body: JSON.stringify({ name: "inline", cronExpression: "0 0 9 1 1 ?", startWorkflowRequest }),
-    });
-    assert.equal(saved.status, 200);
-    await beside.stop();
+    for (const job of jobs) assert.equal((await job.get()).state, "running");
   });
-
-  await t.test(
-    "keeps its server from taking a schedule's own definition for a saved one",
-    async () => {
-      const countRuns = async () =>
-        (await Array.fromAsync(old.runs.list({ workflow: "beside" }))).length;
-      const before = await countRuns();
-
-      await assert.rejects(old.schedules.run("inline"), /Workflow beside with version 0 not found/);
-
-      assert.equal(await countRuns(), before);
-    },
-  );
 
   await server.stop();
   await sleep(OUTAGE_MS);
@@ -137,10 +96,8 @@ it(`the upgrade from ${commit}`, { skip }, async (t) => {
     const code = `with batonq.Client() as c: c.job("${second.id}").redrive(); c.runs.handle("${failed.id}").retry()`;
     await run([pythonEnvironment(), "-c", `import batonq\n${code}`], server);
   });
-  await t.test("can be rolled back", async () => {
-    await server.replace(release.directory);
-
-    assert.equal(await run([...holders.typescript, "client"], server), "held client");
+  await t.test("keeps its servers from starting again", async () => {
+    await assert.rejects(server.replace(release.directory), /a newer release has upgraded it/);
   });
 });
 

@@ -1,5 +1,6 @@
 /** Finds the JSON Schema that a definition of a task or a workflow enforces. */
 import { isJsonObject } from "../../../base/json/exact-json.ts";
+import { allowingAdded } from "./added-input.ts";
 import { SchemaRef, type ConductorWorkflow } from "./definition.ts";
 
 /** A schema in the registry. @param version undefined: the latest */
@@ -14,10 +15,6 @@ export type EnforcedSchema =
   | { readonly kind: "problem"; readonly problem: string };
 
 export type Side = "input" | "output";
-
-/** The members that a schedule or a parent adds to a workflow's input. */
-const ADDED =
-  "^_(startedByScheduler|scheduledTime|executedTime|executionId|schedulerCron|systemMetadata)$";
 
 export type Enforcing = Pick<ConductorWorkflow, "enforceSchema" | "inputSchema" | "outputSchema">;
 
@@ -64,13 +61,4 @@ function documentOf(
   if (data) return { kind: "schema", title, data: isOfStart ? allowingAdded(data) : data };
   const problem = `Schema ${title} has no data${externalRef ? ", and externalRef is not supported" : ""}.`;
   return { kind: "problem", problem };
-}
-
-/** A schema that restricts unknown members would otherwise refuse every tick of a schedule, for members that its author has not sent. */
-function allowingAdded(schema: object): object {
-  if (!("additionalProperties" in schema || "unevaluatedProperties" in schema)) return schema;
-  const patterns = "patternProperties" in schema ? schema.patternProperties : {};
-  return isJsonObject(patterns)
-    ? { ...schema, patternProperties: { ...patterns, [ADDED]: true } }
-    : schema;
 }

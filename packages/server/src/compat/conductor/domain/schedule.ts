@@ -6,6 +6,7 @@ import { workflowOf } from "../../../engine/jobs/domain/job-target.ts";
 import type { ScheduleRule } from "../../../schedules/domain/rule.ts";
 import type { ScheduleRequest } from "../../../schedules/domain/schedule-spec.ts";
 import type { ScheduleView, StartView } from "../../../schedules/domain/schedule-view.ts";
+import { tickMembers } from "./added-input.ts";
 import { flag, option, Payload } from "./json-schemas.ts";
 import { memberOf } from "./references.ts";
 import { asObject } from "./system-output.ts";
@@ -67,11 +68,7 @@ export function translateSchedule(
   }
   const input = {
     ...withoutTemplates({ ...inputTemplate, ...start.input }),
-    _startedByScheduler: name,
-    _scheduledTime: "${tick.nominalMs}",
-    _executedTime: "${tick.firedMs}",
-    _executionId: "${tick.id}",
-    _schedulerCron: `${first.cronExpression} ${first.zoneId}`,
+    ...tickMembers(name, `${first.cronExpression} ${first.zoneId}`),
   };
   const request: ScheduleRequest = {
     name,
@@ -91,21 +88,12 @@ export function translateSchedule(
     },
     job: { task: `workflow:${start.name}`, input: JSON.stringify(input) },
     run: {
-      version: versionOf(start),
+      version: (start.version ?? 0) > 0 ? Number(start.version) : undefined,
       correlationId: start.correlationId ?? undefined,
     },
     origin: schedule,
   };
   return { kind: "schedule", request };
-}
-
-/** An inline definition gets the number 0, which Baton gives to no version. A lookup by its name then fails, instead of finding the latest one. */
-function versionOf({
-  version,
-  workflowDef,
-}: ConductorSchedule["startWorkflowRequest"]): number | undefined {
-  if (workflowDef !== undefined && workflowDef !== null) return 0;
-  return (version ?? 0) > 0 ? Number(version) : undefined;
 }
 
 function linesOf({
@@ -185,7 +173,7 @@ export function startRequestOf({ target: { job, run, origin } }: ScheduleView): 
   const { version, definition, correlationId, given, jobDefaults } = run ?? {};
   const own = {
     name: workflowOf(job),
-    version: version || undefined,
+    version,
     workflowDef: memberOf(definition, ["origin"]),
     correlationId,
     taskToDomain: memberOf(given, ["taskToDomain"]) ?? {},

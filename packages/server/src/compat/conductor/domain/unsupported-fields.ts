@@ -48,7 +48,7 @@ export function unsupportedOfWorkflow(
   });
 }
 
-/** With those of inline sub-workflows. */
+/** All tasks of a workflow, including the tasks of its inline sub-workflows. */
 export function nestedTasks(tasks: readonly ConductorTask[]): readonly ConductorTask[] {
   return allTasks(tasks).flatMap((task) => {
     const inner = ConductorWorkflow.safeParse(task.subWorkflowParam?.workflowDefinition).data;

@@ -5,6 +5,7 @@ import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { WorkAddress } from "../../../workflows/interpreters/domain/interpreter.ts";
 import type { ChildEnd } from "../../../workflows/runs/domain/run-state.ts";
+import { SYSTEM_METADATA } from "../domain/added-input.ts";
 import { ConductorWorkflow, type ConductorTask } from "../domain/definition.ts";
 import { childQueues } from "../domain/domains.ts";
 import { CANCELLATIONS, FAILURE_WORKFLOW, TIMEOUTS } from "../domain/failure.ts";
@@ -89,7 +90,7 @@ export async function startSubWorkflow(execution: Execution, task: Task): Promis
   const priority = isLegacy ? execution.priority : given["priority"];
   const marks = definition &&
     !isLegacy && {
-      _systemMetadata: { ...asPayload(input["_systemMetadata"]), dynamic: true },
+      [SYSTEM_METADATA]: { ...asPayload(input[SYSTEM_METADATA]), dynamic: true },
     };
   const started = await startExecution(execution, execution.placeOf(task), {
     ...{ name, version, definition, input: Object.assign({}, input, marks), parent: task },

@@ -1,0 +1,3 @@
+-- A schedule's target can hold the definition that its ticks start. That needs no column, because the target is JSON.
+--
+-- Offline, because a server of 0.6 would ignore the definition. It would skip the tick, or start the saved workflow of the same name.
