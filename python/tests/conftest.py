@@ -13,7 +13,7 @@ os.environ["BATON_TEST_COMMAND"] = shlex.join(
         str(_ROOT / "packages/server/src/cli/baton.ts"),
     ]
 )
-# Most Node processes of these tests are servers, which have their own cache: see compile-cache.ts.
-os.environ["NODE_COMPILE_CACHE"] = str(_ROOT / "node_modules/.cache/baton-server")
+# Each `baton` command then chooses its own cache. In a shared one, servers would compile anew.
+os.environ.pop("NODE_COMPILE_CACHE", None)
 # Not in the working tree, which other tests copy meanwhile.
 os.environ["HYPOTHESIS_STORAGE_DIRECTORY"] = str(Path.home() / ".cache/baton-test/hypothesis")

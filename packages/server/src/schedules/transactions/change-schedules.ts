@@ -59,7 +59,8 @@ export function putSchedule(
       const stored = await requireLocked(tx, scope, request.name);
       requirePrecondition(precondition, what, stored.row.updated_at.toISOString());
       const { job, run } = stored.row.target;
-      if (job.task !== request.job.task) return replace(tx, scope, stored, checked);
+      const keepsPart = keepsInput || (request.run === undefined && run !== undefined);
+      if (job.task !== request.job.task || !keepsPart) return replace(tx, scope, stored, checked);
       // Only the compatibility APIs can state the options of a run. If an edit through another API dropped them, the next tick would start
       // another version or definition.
       const kept = await checkIn(tx, scope, {
