@@ -22,6 +22,8 @@ export class GroupReport {
   /** Of the files that have run to their end. */
   readonly durationsMs = new Map<string, number>();
   passedCount = 0;
+  /** Set once the process has run to its end. */
+  endedGroup: Group | undefined;
 
   readonly #group: Group;
   readonly #startedAtMs = performance.now();
@@ -60,6 +62,7 @@ export class GroupReport {
 
   /** Call it when the process has ended. @param isFiltered otherwise each file must have had a test */
   end(isFiltered: boolean): void {
+    this.endedGroup = this.#group;
     const { name, files } = this.#group;
     if (!this.#hasSummary) {
       const file = files.find((one) => !this.durationsMs.has(one)) ?? name;
@@ -134,6 +137,22 @@ export function printTotals(reports: readonly GroupReport[], durationMs: number)
   printList("Failed", failures);
   console.log(`\n${seconds(durationMs)} s, BATON_TEST_SEED=${process.env["BATON_TEST_SEED"]}`);
   console.log(`${passedCount} passed, ${failures.length} failed, ${skips.length} skipped`);
+  return failures.length === 0;
+}
+
+/** Prints the end of the report of a run that was stopped early. @returns whether no test had failed until then */
+export function printUnfinished(
+  groups: readonly Group[],
+  reports: readonly GroupReport[],
+): boolean {
+  const failures = reports.flatMap((report) => report.failures);
+  const ended = new Set(reports.flatMap((report) => report.endedGroup ?? []));
+  printList("Failed", failures);
+  printList(
+    "Unfinished",
+    groups.filter((group) => !ended.has(group)).map(({ name }) => name),
+  );
+  console.error("\nThe tests were interrupted.");
   return failures.length === 0;
 }
 

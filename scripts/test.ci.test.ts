@@ -1,7 +1,10 @@
 /** Plants test files in a copy of the clone: a runner that misses a failure guards nothing. */
 import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { createInterface } from "node:readline";
 import { after, before, describe, it } from "node:test";
 
 import { runTool, type ToolResult } from "./gates/run-tool.ts";
@@ -53,12 +56,16 @@ before(() => {
     writeFileSync(join(clone, `test/zz-${name}.test.ts`), IMPORTS + text);
   for (const [name, [text]] of Object.entries(FAULTS)) plant(`bad-${name}`, text);
   for (const [name, text] of Object.entries(GOOD)) plant(`good-${name}`, text);
+  const hangs = 'it("hangs", () => new Promise(() => setInterval(() => {}, 1_000)));';
+  writeFileSync(join(clone, "test/yy-hangs.slow.test.ts"), IMPORTS + hangs);
 });
 after(() => rmSync(clone, { recursive: true, force: true }));
 
+const ENV = ["env", "-u", "NODE_TEST_CONTEXT", "BATON_TEST_COMPLETE=true"] as const;
+const RUNNER = [...ENV, "node", "--conditions=source", "scripts/test.ts"] as const;
+
 function npmTest(...args: readonly string[]): Promise<ToolResult> {
-  const env = ["env", "-u", "NODE_TEST_CONTEXT", "BATON_TEST_COMPLETE=true"] as const;
-  return runTool(clone, [...env, "node", "--conditions=source", "scripts/test.ts", ...args]);
+  return runTool(clone, [...RUNNER, ...args]);
 }
 
 describe("a run with faults", () => {
@@ -94,16 +101,39 @@ it("fails for a path that matches no file", async () => {
   });
 });
 
-it("adds each slow file to the CI tier in exactly one of the shards", async () => {
+it("has each slow file in exactly one of the shards", async () => {
   const list = async (...args: readonly string[]) =>
-    (await npmTest("--list", ...args)).output.trim().split("\n");
-  const [ci, slow] = [await list("--ci"), await list("--slow")];
+    (await npmTest("--list", "--slow", ...args)).output.trim().split("\n");
 
-  const runs = [await list("--ci", "--slow-shard=1/2"), await list("--ci", "--slow-shard=2/2")];
+  const shards = [await list("--shard=1/2"), await list("--shard=2/2")];
 
-  assert.deepEqual(runs.flat().toSorted(), [...ci, ...ci, ...slow].toSorted());
-  assert.deepEqual(
-    runs[0]?.filter((line) => !ci.includes(line)),
-    await list("--slow", "--shard=1/2"),
-  );
+  assert.deepEqual(shards.flat().toSorted(), (await list()).toSorted());
+});
+
+describe("a run that is stopped early", () => {
+  const run = (...args: readonly string[]) =>
+    spawnSync(RUNNER[0], [...RUNNER.slice(1), ...args], { cwd: clone, encoding: "utf8" });
+
+  it("names what it has not finished in its time", () => {
+    const { status, stdout } = run("yy-hangs", "--seconds-max=1");
+
+    assert.match(stdout, /^Unfinished:\n {2}test\/yy-hangs.slow.test.ts$/m);
+    assert.equal(status, 124);
+  });
+
+  it("fails if a test has failed until then", async () => {
+    const runner = spawn(RUNNER[0], [...RUNNER.slice(1), "yy-hangs", "zz-bad-throws"], {
+      cwd: clone,
+    });
+    const exit = once(runner, "exit");
+    const lines: string[] = [];
+
+    for await (const line of createInterface(runner.stdout)) {
+      lines.push(line);
+      if (/^✖ .*\([\d.]+ s\)$/.test(line)) runner.kill("SIGTERM");
+    }
+
+    assert.match(lines.join("\n"), /^Failed:\n.*zz-bad-throws[^]*^Unfinished:\n.*yy-hangs.*$/m);
+    assert.deepEqual(await exit, [1, null]);
+  });
 });

@@ -17,10 +17,12 @@ import { readSuites } from "./selection/select-suites.ts";
 import { isSeeded, testFiles, tierOf, TIERS, type Tier } from "./test-files.ts";
 import { groupNameOf, groupsOf, shardOf, type Group, type Shard } from "./test-groups.ts";
 import { runInPool } from "./test-pool.ts";
-import { GroupReport, printTotals } from "./test-report.ts";
+import { GroupReport, printTotals, printUnfinished } from "./test-report.ts";
 
 const ROOT = dirname(import.meta.dirname);
 const EXIT_INTERRUPTED = 130;
+/** As for `timeout`. */
+const EXIT_OUT_OF_TIME = 124;
 const SHARDS_MAX = 1_000;
 
 interface Flags {
@@ -30,7 +32,7 @@ interface Flags {
   readonly all?: boolean;
   readonly since?: string;
   readonly shard?: Shard;
-  readonly slowShard?: Shard;
+  readonly secondsMax?: number;
   readonly list?: boolean;
   readonly long?: boolean;
   readonly rounds: number;
@@ -49,7 +51,7 @@ const command = new Command("npm test --")
   .addOption(new Option("--torture").implies({ all: true }).hideHelp())
   .option("--since <revision>", "all tiers, but only the slow files whose inputs have changed")
   .option("--shard <number/count>", "one of several equal parts, such as 2/8", parseShard)
-  .option("--slow-shard <number/count>", "also that part of the slow tier", parseShard)
+  .option("--seconds-max <seconds>", "then stop, and name the unfinished files", Number)
   .option("--list", "print each file after its group, and run nothing")
   .option("--long", "the tests with generated inputs, with a new seed in each round")
   .option("--rounds <count>", "rounds of --long", Number, 10)
@@ -61,8 +63,14 @@ if (!Number.isSafeInteger(SEED)) command.error("BATON_TEST_SEED must be an integ
 if (!Number.isInteger(options.rounds) || options.rounds < 1) {
   command.error("--rounds must be an integer of at least 1.");
 }
+if (!Number.isInteger(options.secondsMax ?? 0)) command.error("--seconds-max must be an integer.");
 
 const interrupt = new AbortController();
+if (options.secondsMax !== undefined)
+  setTimeout(
+    () => interrupt.abort(EXIT_OUT_OF_TIME),
+    Math.max(0, options.secondsMax) * 1_000,
+  ).unref();
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
   process.on(signal, () => {
     // Asked a second time: at once. PostgreSQL is stopped by its holder, which sees us go.
@@ -102,12 +110,8 @@ function chooseTiers({ all, long, since, ...flags }: Flags): readonly Tier[] {
 }
 
 async function chooseFiles(): Promise<readonly string[]> {
-  const all = testFiles(ROOT);
-  const slow = groupsOf(all.filter((file) => tierOf(file) === "slow"));
-  const ofShard = options.slowShard ? shardOf(slow, options.slowShard) : [];
-  const added = new Set(ofShard.flatMap(({ files }) => files));
-  const ofTiers = all
-    .filter((file) => chooseTiers(options).includes(tierOf(file)) || added.has(file))
+  const ofTiers = testFiles(ROOT)
+    .filter((file) => chooseTiers(options).includes(tierOf(file)))
     .filter((file) => options.long !== true || isSeeded(ROOT, file));
   const matching = (part: string): readonly string[] => {
     const found = ofTiers.filter((file) => file.includes(part) || groupNameOf(file) === part);
@@ -119,9 +123,7 @@ async function chooseFiles(): Promise<readonly string[]> {
     command.error(String(error)),
   );
   const affected = readSuites(ROOT)(changed);
-  return files.filter(
-    (file) => tierOf(file) !== "slow" || affected.includes(file) || added.has(file),
-  );
+  return files.filter((file) => tierOf(file) !== "slow" || affected.includes(file));
 }
 
 async function runWithPostgres(): Promise<number> {
@@ -175,11 +177,10 @@ async function runFiles(seed: number): Promise<number> {
     signal: interrupt.signal,
     read: async (group, events) => void reports.push(await read(group, events)),
   });
-  if (interrupt.signal.aborted) {
-    console.error("The tests were interrupted.");
-    return EXIT_INTERRUPTED;
-  }
-  return printTotals(reports, performance.now() - startedAtMs) ? 0 : 1;
+  if (!interrupt.signal.aborted)
+    return printTotals(reports, performance.now() - startedAtMs) ? 0 : 1;
+  if (!printUnfinished(groups, reports)) return 1;
+  return interrupt.signal.reason === EXIT_OUT_OF_TIME ? EXIT_OUT_OF_TIME : EXIT_INTERRUPTED;
 }
 
 /** Reports the events of one process, and lists them for `--verbose`. */
