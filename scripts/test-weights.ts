@@ -14,14 +14,16 @@ export const SECONDS: Readonly<Record<string, number>> = {
   "test/quick-starts/quick-starts.slow.test.ts": 1500,
   "test/torture/slowness.slow.test.ts": 1500,
   "test/deploy/cluster/cluster.slow.test.ts": 1450,
-  "test/python/pytest.ci.test.ts": 1450,
   "scripts/gates.slow.test.ts": 1400,
   "test/torture/go-worker.slow.test.ts": 1050,
   "test/platforms/windows.slow.test.ts": 950,
   "test/torture/python-worker.slow.test.ts": 950,
   "test/install/tarballs.slow.test.ts": 800,
+  "test/python/pytest.slow.test.ts": 800,
+  "test/python/pytest.ci.test.ts": 650,
   "packages/server/src/api/grpc/intake/expensive-requests.slow.test.ts": 600,
-  "packages/server/test/access/isolation.ci.test.ts": 520,
+  "packages/server/test/access/isolation.slow.test.ts": 350,
+  "packages/server/test/access/isolation.ci.test.ts": 200,
   "scripts/demo.slow.test.ts": 500,
   "test/platforms/arm64.slow.test.ts": 500,
   "packages/server/test/homes/torture.slow.test.ts": 450,
@@ -35,14 +37,14 @@ export const SECONDS: Readonly<Record<string, number>> = {
   "packages/server/src/cli/commands/torture.slow.test.ts": 350,
   "test/conformance/url.slow.test.ts": 350,
   "test/upgrade/embedded.slow.test.ts": 350,
-  "packages/server/test/combinations/combinations.ci.test.ts": 300,
+  "packages/server/test/combinations/combinations.slow.test.ts": 300,
   "test/python/wheels/wheels.slow.test.ts": 700,
   "test/torture/kill.ci.test.ts": 300,
   "test/upgrade/data-directories.slow.test.ts": 900,
   "packages/server/test/text/awkward-text.slow.test.ts": 260,
   "packages/dashboard/test/screens.slow.test.ts": 250,
   "packages/server/test/risks/repairs.slow.test.ts": 250,
-  "test/upgrade/documented-programs.ci.test.ts": 250,
+  "test/upgrade/documented-programs.slow.test.ts": 250,
   "test/frameworks/examples.slow.test.ts": 450,
   "packages/server/test/access/leaks.ci.test.ts": 210,
   "test/conformance/wire.slow.test.ts": 200,
@@ -79,6 +81,11 @@ export const SECONDS: Readonly<Record<string, number>> = {
   "test/conformance/wire.ci.test.ts": 15,
 };
 
+/** Without this weight, the long group of the browser's files would start last, and then run beside idle cores. */
+const BROWSER_SECONDS = 55;
+
 export function secondsOf(file: string): number {
-  return SECONDS[file] ?? USUAL_SECONDS[tierOf(file)];
+  const tier = tierOf(file);
+  const isOfBrowser = tier === "ci" && file.startsWith("packages/dashboard/test/");
+  return SECONDS[file] ?? (isOfBrowser ? BROWSER_SECONDS : USUAL_SECONDS[tier]);
 }

@@ -47,7 +47,10 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "engine",
-    tests: [`${SERVER_TESTS}/engine/*.slow.test.ts`, "test/troubled-workers.slow.test.ts"],
+    tests: [
+      `${SERVER_TESTS}/{combinations,engine}/*.slow.test.ts`,
+      "test/troubled-workers.slow.test.ts",
+    ],
     inputs: [`${SERVER}/{base,db,engine}/**`, MIGRATIONS, `${SDK}/{worker,transport}/**`],
   },
   {
@@ -65,7 +68,7 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "deployments",
-    tests: ["test/deployments/*.slow.test.ts"],
+    tests: [`{${SERVER_TESTS},test}/deployments/*.slow.test.ts`],
     inputs: [
       `${SERVER}/{engine/deployments/**,**/operations/*-{part,section}.ts,app-events/**,schedules/**}`,
       `${SDK}/worker/declare/manifest.ts`,
@@ -120,15 +123,18 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "schedules",
-    tests: ["test/torture/{schedules,clock-changes}.slow.test.ts"],
+    tests: [
+      "test/torture/{schedules,clock-changes}.slow.test.ts",
+      `${SERVER_TESTS}/schedules/*.slow.test.ts`,
+    ],
     inputs: [`${SERVER}/schedules/**`, `${SDK}/schedules/**`],
   },
   {
     name: "workflows and functions",
     tests: [
-      `${SERVER_TESTS}/functions/stalled-code.slow.test.ts`,
+      `${SERVER_TESTS}/functions/*.slow.test.ts`,
       "test/torture/workflows.slow.test.ts",
-      "test/repairs/slow-database.slow.test.ts",
+      "test/repairs/*.slow.test.ts",
     ],
     inputs: [
       `${SERVER}/{workflows,app}/**`,
@@ -159,7 +165,7 @@ export const SUITES: readonly Suite[] = [
     name: "APIs and proxies",
     tests: [
       `${SERVER}/api/**/*.slow.test.ts`,
-      `${SERVER_TESTS}/text/*.slow.test.ts`,
+      `${SERVER_TESTS}/{text/*,long-lived-client}.slow.test.ts`,
       "test/{haproxy,nginx,trusted-proxies}.slow.test.ts",
       "test/network/*.slow.test.ts",
     ],
@@ -328,6 +334,26 @@ export const SUITES: readonly Suite[] = [
     name: "S3",
     tests: [`${SERVER_TESTS}/values/s3.slow.test.ts`],
     inputs: [`${SERVER}/{values/**,config/value-settings.ts}`, "node_modules/@aws-sdk/client-s3"],
+  },
+  {
+    name: "values, streams and search",
+    tests: [`${SERVER_TESTS}/{streams/*,triage/*,values/{copies,transfers,values}}.slow.test.ts`],
+    inputs: [`{${SERVER},${SDK}}/{streams,values}/**`, `${SERVER}/app/*/search*.ts`],
+  },
+  {
+    name: "namespaces",
+    tests: [`${SERVER_TESTS}/access/isolation.slow.test.ts`],
+    inputs: [`${SERVER}/{api,app,compat,**/operations,**/store}/**`],
+  },
+  {
+    name: "test runner",
+    tests: ["scripts/test.slow.test.ts"],
+    inputs: ["scripts/{test,test-*,skips}.ts"],
+  },
+  {
+    name: "example photo library",
+    tests: ["test/photo-library/*.slow.test.ts"],
+    inputs: ["{examples,test}/photo-library/**", `${SERVER}/embed/**`],
   },
   {
     name: "Keycloak",

@@ -1,4 +1,4 @@
-/** The TypeScript part of values.ci.test.ts. */
+/** The TypeScript part of values.slow.test.ts. */
 import { durable, task, type Client } from "@baton/sdk";
 import type { Pool } from "pg";
 

@@ -1,4 +1,4 @@
-"""The Python part of values.ci.test.ts."""
+"""The Python part of values.slow.test.ts."""
 
 import struct
 import sys

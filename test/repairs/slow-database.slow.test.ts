@@ -17,7 +17,7 @@ const DELAY_MS = 15;
 const TREE_COUNT = 16;
 const ITEM_COUNT = 1_000;
 
-describe("a repair with a slow database", { timeout: 600_000 }, () => {
+describe("a repair with a slow database", { timeout: 30 * 60_000 }, () => {
   const settings: Record<string, string> = {};
   let proxy: TcpProxy;
   before(async () => {

@@ -1,4 +1,4 @@
-// The Go part of test/conformance/values.ci.test.ts.
+// The Go part of test/conformance/values.slow.test.ts.
 package main
 
 import (

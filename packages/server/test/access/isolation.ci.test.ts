@@ -1,14 +1,10 @@
-/**
- * No namespace sees or changes anything of another, through any door. Every call is made twice: from another namespace, where
- * it must not show or change what is "theirs", and from their own, where it must. So no call can pass because it does nothing.
- */
+/** No namespace sees or changes anything of another, and every caller meets the policy that an operation declares. */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { before, beforeEach, describe, it } from "node:test";
+import { before, describe, it } from "node:test";
 
 import { BUILT_IN_ROLES } from "../../src/access/domain/access.ts";
 import { DECLARATIONS, type OperationName } from "../../src/app/operations.ts";
-import type { App } from "../../src/app/start-app.ts";
 import { PERMISSIONS, type Permission } from "../../src/base/scope.ts";
 import { anEngine, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
@@ -16,13 +12,8 @@ import { suiteCleanup } from "../suite.ts";
 import { allExcept, named, rest, type Call } from "./calls/call.ts";
 import { CASES } from "./calls/cases.ts";
 import { openDoors, SECRET_KEYS, type Doors } from "./calls/doors.ts";
-import {
-  contentsOf,
-  SECRET,
-  twoNamespaces,
-  type BusyTenant,
-  type Tenant,
-} from "./two-namespaces.ts";
+import { tryCalls } from "./try-calls.ts";
+import { twoNamespaces, type BusyTenant, type Tenant } from "./two-namespaces.ts";
 
 type Rule = (typeof DECLARATIONS)[OperationName];
 
@@ -49,61 +40,10 @@ const SCHEDULING_SHUTDOWN = rest("PUT /api/scheduling/metadata/scheduleWf/{name}
 const SCHEDULING_MANAGERS = rest("GET /api/scheduler/managers");
 
 describe("another namespace with the same names", () => {
-  const cleanup = suiteCleanup();
-  let engine: App;
-  let doors: Doors;
-  /** For the calls that only read. */
-  let unchanged: Awaited<ReturnType<typeof twoNamespaces>>;
-  before(async () => {
-    const db = await aDatabase(cleanup);
-    engine = await anEngine(db, cleanup, { secretKeys: SECRET_KEYS });
-    doors = await openDoors(cleanup, { db, engine });
-    unchanged = await twoNamespaces(doors);
-  });
-  beforeEach(() => unchanged.theirs.heartbeat());
-  // A token is another one each time.
-  const seenBy = async (as: Tenant, theirs: BusyTenant, ask: Call["ask"]): Promise<string> =>
-    (await ask(as, theirs, doors)).text.replace(/baton_\w+/, "");
-
-  for (const [name, { shows = [], changes = [], same = [] }] of Object.entries(CASES)) {
-    for (const { through, ask, sign = () => SECRET } of shows) {
-      it(`is shown nothing by ${name} through ${through}`, async () => {
-        const { mine, theirs } = /(Get|List|Count|Explain)$/.test(name)
-          ? unchanged
-          : await twoNamespaces(doors);
-
-        const seen = await seenBy(mine, theirs, ask);
-        const control = await seenBy(theirs, theirs, ask);
-
-        assert.ok(!seen.includes(sign(theirs)), seen);
-        assert.ok(control.includes(sign(theirs)), control);
-      });
-    }
-    for (const { through, ask } of changes) {
-      it(`changes nothing by ${name} through ${through}`, async () => {
-        const { mine, theirs } = await twoNamespaces(doors);
-        const contents = await contentsOf(theirs);
-
-        await seenBy(mine, theirs, ask);
-        const afterMine = await contentsOf(theirs);
-        await seenBy(theirs, theirs, ask);
-        const afterTheirs = await contentsOf(theirs);
-
-        assert.equal(afterMine, contents);
-        assert.notEqual(afterTheirs, contents);
-      });
-    }
-    for (const { through, ask } of same) {
-      it(`is told the same by ${name} through ${through}`, async () => {
-        const { mine, theirs } = await twoNamespaces(doors);
-        const told = (as: Tenant) => seenBy(as, theirs, ask);
-
-        assert.equal(await told(mine), await told(theirs));
-      });
-    }
-  }
+  const { site, seenBy } = tryCalls("ci");
 
   it("neither sees nor changes a scheduled Conductor workflow", async () => {
+    const doors = site();
     const { mine, theirs } = await twoNamespaces(doors);
     const setUp = async (as: Tenant) => {
       for (const { ask } of SCHEDULING_SET_UP)
@@ -130,6 +70,7 @@ describe("another namespace with the same names", () => {
   });
 
   it("is tried with every operation, every route and every method", async () => {
+    const doors = site();
     const cases = Object.values(CASES).map(({ shows = [], changes = [], same = [] }) => [
       ...shows,
       ...changes,

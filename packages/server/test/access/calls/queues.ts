@@ -85,11 +85,11 @@ export const QUEUE_CASES = {
   limitList: {
     shows: [rest("GET /api/v1/limits"), rpc(LimitServiceService.list, nothing)],
   },
-  // Neither namespace has any. step-limits.ci.test.ts tests the isolation.
+  // Neither namespace has any. step-limits.slow.test.ts tests the isolation.
   stepLimitList: {
     same: [rest("GET /api/v1/step-limits"), rpc(LimitServiceService.listSteps, nothing)],
   },
-  // Neither namespace has a tripped breaker. provider-limits.ci.test.ts tests the isolation.
+  // Neither namespace has a tripped breaker. provider-limits.slow.test.ts tests the isolation.
   breakerList: {
     same: [rest("GET /api/v1/breakers"), rpc(LimitServiceService.listBreakers, nothing)],
   },
